@@ -169,6 +169,10 @@ Result<Client::Reply> Client::Send(const Call& call, const CallOptions& options)
       cause = is_ok && reply.code.empty()
                   ? "the response of " + settings_.host + " is incomplete, or is not that of S3"
                   : DescribeRefusal(reply, current.credentials) + AdviceFor(call, reply);
+      // Stores differ in their codes for a wrong key, and some report a malformed header.
+      if (status == 400 || status == 401 || status == 403) {
+        cause += AdviceForRefusedKeys(current.credentials);
+      }
     }
     const std::uint64_t attempts =
         has_responded_ ? settings_.attempts : std::min(settings_.attempts, kFirstContactAttempts);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string_view>
 
 #include "base/go/go_time.h"
 #include "base/numbers.h"
@@ -15,14 +16,29 @@ namespace {
 /// Keys are renewed this long before they expire, because the server's clock may be ahead.
 constexpr Duration kKeyRenewalLead = std::chrono::minutes(15);
 
-/// Reads RFC 3339, and the forms that scripts often print instead: a space for the T, and a zone
-/// that lacks its colon.
+/// Reads RFC 3339, and the forms that scripts often print instead: a space for the T, a time
+/// without seconds, and a zone that lacks its colon.
 std::optional<WallTime> ParseExpiration(std::string text) {
   if (text.empty()) return WallTime{INT64_MAX};
   std::ranges::replace(text, ' ', 'T');
   const std::size_t sign = text.find_last_of("+-");
   if (sign != text.npos && text.size() - sign == 5) text.insert(sign + 3, 1, ':');
+  constexpr std::size_t kMinutesEnd = std::string_view("2030-01-01T00:00").size();
+  if (text.size() > kMinutesEnd && text.find_first_of("Z+-", kMinutesEnd) == kMinutesEnd) {
+    text.insert(kMinutesEnd, ":00");
+  }
   return ParseGoTime(text).value_or(std::nullopt);
+}
+
+/// Names what was probably copied along with `key`. Empty if the key looks plain.
+std::string_view StrayTextIn(std::string_view key) {
+  const auto has = [key](std::string_view part) { return key.find(part) != key.npos; };
+  if (has("\u00a0") || has("\u202f")) return "a non-breaking space";
+  if (has("#") || has(";")) return "what looks like a comment";
+  if (has("\"") || has("'") || has("\u2018") || has("\u201c")) return "quotes";
+  if (has(" ")) return "a space";
+  const auto is_ascii = [](char c) { return static_cast<unsigned char>(c) < 0x80; };
+  return std::ranges::all_of(key, is_ascii) ? "" : "a character outside ASCII";
 }
 
 }  // namespace
@@ -38,6 +54,18 @@ Status CheckCredentials(const Credentials& credentials) {
   return Fail(ErrorCode::kInvalid,
               "a key or the session token for S3 contains a line break or another control "
               "character; remove it");
+}
+
+std::string AdviceForRefusedKeys(const Credentials& credentials) {
+  std::string advice;
+  for (const auto& [name, key] : {std::pair("key id", &credentials.key_id),
+                                  {"secret key", &credentials.secret},
+                                  {"session token", &credentials.session_token}}) {
+    if (const std::string_view stray = StrayTextIn(*key); !stray.empty()) {
+      advice += std::string("; the ") + name + " contains " + std::string(stray);
+    }
+  }
+  return advice.empty() ? "" : advice + "; the whole value is used, so give only the key itself";
 }
 
 Status ProcessCredentials::Renew(WallTime now) {

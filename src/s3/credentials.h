@@ -30,6 +30,9 @@ struct Credentials {
 };
 /// Refuses characters that cannot be sent in a header, and a key id in quotes.
 [[nodiscard]] Status CheckCredentials(const Credentials& credentials);
+/// Returns the end of an error that names any quotes, comments or spaces in the keys. Some stores
+/// allow such keys, so they are suspect only after a refusal.
+[[nodiscard]] std::string AdviceForRefusedKeys(const Credentials& credentials);
 
 /// Caches the keys that a program prints, and renews them before they expire. Thread-safe.
 class ProcessCredentials {

@@ -2,12 +2,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/credentials.h"
 
+#include <memory>
 #include <string>
 #include <utility>
 
 #include <gmock/gmock.h>
 
 #include "base/os/program_output.h"
+#include "s3/client.h"
 
 namespace almanac::s3 {
 namespace {
@@ -39,6 +41,57 @@ TEST(S3CredentialProcess, RunsAgainBeforeItsKeysExpire) {
   EXPECT_EQ(id_at(7200), "lasting");
   output = PrintedKeys("unused", "");
   EXPECT_EQ(id_at(1'000'000'000), "lasting");
+}
+
+TEST(S3CredentialProcess, AnExpirationNeedsNoSeconds) {
+  constexpr std::int64_t kExpiry = 1'893'456'000'000'000'000;
+  for (const char* text :
+       {"2030-01-01T00:00Z", "2030-01-01 01:00+0100", "2029-12-31T23:00-01:00"}) {
+    ProcessCredentials process([&] { return PrintedKeys("a", text); });
+    EXPECT_TRUE(process.Get({kExpiry - 1})) << text;
+    EXPECT_FALSE(process.Get({kExpiry})) << text;
+  }
+}
+
+class FixedStatusStore final : public http::Sender {
+ public:
+  explicit FixedStatusStore(int status) : status_(status) {}
+  void Send(http::ClientRequest /*request*/, Done done) override {
+    done(http::ClientResponse{status_, {}, ""});
+  }
+  void Stop() override {}
+
+ private:
+  const int status_;
+};
+
+std::string ErrorOfRequest(int status, const Credentials& keys) {
+  const SystemClock clock;
+  SeededRandom random(1);
+  Settings settings;
+  settings.credentials = keys;
+  Client client(clock, random, std::make_unique<FixedStatusStore>(status), settings);
+  const Status deleted = client.Delete("k", {});
+  return deleted ? "" : deleted.error().message;
+}
+
+TEST(S3Credentials, ARefusalNamesStrayTextWithoutTheKey) {
+  using ::testing::HasSubstr;
+  using ::testing::Not;
+  for (const auto& [keys, advice] :
+       {std::pair(Credentials{"id", "\"hush\"", ""}, "secret key contains quotes"),
+        {{"hush # ann's", "s", ""}, "key id contains what looks like a comment"},
+        {{"id", "hush ; old", ""}, "secret key contains what looks like a comment"},
+        {{"id", "s", "hush\u00a0"}, "session token contains a non-breaking space"},
+        {{"id", "hush ", ""}, "secret key contains a space"},
+        {{"id", "\u200bhush", ""}, "secret key contains a character outside ASCII"}}) {
+    for (const int status : {400, 403}) {
+      EXPECT_THAT(ErrorOfRequest(status, keys), AllOf(HasSubstr(advice), Not(HasSubstr("hush"))));
+    }
+    EXPECT_THAT(ErrorOfRequest(404, keys), Not(HasSubstr("contains")));
+    EXPECT_EQ(ErrorOfRequest(204, keys), "");
+  }
+  EXPECT_THAT(ErrorOfRequest(403, {"id", "a/b+c=", ""}), Not(HasSubstr("contains")));
 }
 
 TEST(S3CredentialProcess, BadOutputIsRefusedWithoutBeingQuoted) {
