@@ -113,7 +113,8 @@ class SiteTest(unittest.TestCase):
     def use_sudo_and_the_newest_ansible(self):
         for name in ("playbook", "galaxy"):
             program = self.admin.root / f"usr/local/bin/ansible-{name}"
-            program.write_text(f'#!/bin/sh\nPYTHONPATH=/opt/ansible exec python3 /opt/ansible/bin/{program.name} "$@"\n')
+            program.write_text(
+                f'#!/bin/sh\nPYTHONPATH=/opt/ansible exec python3 /opt/ansible/bin/{program.name} "$@"\n')
             program.chmod(0o755)
         (self.files / "group_vars").mkdir(exist_ok=True)
         (self.files / "group_vars/all.yml").write_text("ansible_user: deploy\nansible_become: true\n")
@@ -131,7 +132,7 @@ class SiteTest(unittest.TestCase):
             steps = shell_blocks.extract((ROOT / "docs/production.md").read_text(), heading)[blocks]
             output = shell.run(steps, timeout=1800, prefix=[*self.admin.prefix(), "LC_ALL=C.UTF-8"])[-1]
         self.assert_no_secret(output)
-        self.assertNotRegex(output, "(?i)deprecat")
+        self.assertNotRegex(output, r"almanac/cluster\S*: \w*Warning|DEPRECATION WARNING")
         return output
 
     def write_inventory(self, meta, data, balancer, **variables):
@@ -200,6 +201,16 @@ class SiteTest(unittest.TestCase):
         before = self.state(names)
         yield
         self.assertEqual(self.state(names), before)
+
+    @contextlib.contextmanager
+    def without_ssh(self, *names):
+        """Also closes the connections that Ansible keeps open, because they outlive the SSH server."""
+        for name in names:
+            self.hosts[name].shell("systemctl stop ssh")
+        self.admin.shell(f"for link in /root/.ansible/cp/*; do ssh -S $link -O exit {names[0]} || true; done")
+        yield
+        for name in names:
+            self.hosts[name].shell("systemctl start ssh")
 
     def assert_settled(self, *options):
         with self.unchanged():

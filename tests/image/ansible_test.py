@@ -58,10 +58,9 @@ class Life(kit.SiteTest):
                                     "ip saddr db1 tcp dport 8089 drop; }; }'")
             self.play(failure=r"db1: cannot connect to db3:8089 \(timed out\)")
             self.hosts["db3"].shell("nft delete table ip wall")
-            self.hosts["db3"].shell("systemctl stop ssh")
-            self.play(failure="db3: it is unreachable")
+            with self.without_ssh("db3"):
+                self.play(failure="db3: it is unreachable")
             self.assertEqual(re.findall(r"PLAY \[(.*)\]", self.output())[-1], "Check the hosts")
-            self.hosts["db3"].shell("systemctl start ssh")
             self.play("site", "--check")
         self.assertEqual(list(self.files.glob("*.secret")), [])
 
@@ -125,14 +124,10 @@ class Life(kit.SiteTest):
     def lose_ssh_before_a_reboot(self):
         with self.start_play("reboot") as process:
             kit.pc.wait_for("the hosts have passed the checks", lambda: "Plan the reboots" in self.output(), 600, 0.05)
-            for name in THREE.split():
-                self.hosts[name].shell("systemctl stop ssh")
-            self.admin.shell("for link in /root/.ansible/cp/*; do ssh -S $link -O exit db1 || true; done")
-            self.assertNotEqual(process.wait(600), 0)
+            with self.without_ssh(*THREE.split()):
+                self.assertNotEqual(process.wait(600), 0)
         self.assertEqual(self.output().count("PLAY [Reboot one host]"), 1)
-        self.assert_printed(f"{stopped(self.output())[0].split(':')[0]}: it is unreachable")
-        for name in THREE.split():
-            self.hosts[name].shell("systemctl start ssh")
+        self.assert_printed(f"[{stopped(self.output())[0].split(':')[0]}]: UNREACHABLE")
 
     def reboot(self):
         querier, before = self.querier(), {name: host.init for name, host in self.hosts.items()}

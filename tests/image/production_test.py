@@ -27,7 +27,8 @@ CURL = "cd /root/cluster; curl -sS --cacert authority.pem"
 SETUP = f"""
 {nspawn.INSTALL} openssh-server openssl curl haproxy
 for package in /packages/*.deb; do
-  apt-get -q satisfy -y --no-install-recommends "$(dpkg-deb --field "$package" Depends)"
+  depends=$(dpkg-deb --field "$package" Depends)
+  [ -z "$depends" ] || apt-get -q satisfy -y --no-install-recommends "$depends"
 done
 ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
 cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys

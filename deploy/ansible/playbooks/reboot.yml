@@ -24,7 +24,7 @@
 - name: Reboot one host
   hosts: "{{ hostvars.localhost.planned.order | default('!all', true) }}"
   gather_facts: false
-  any_errors_fatal: true
+  # The failure of a batch ends the run. With any_errors_fatal, ansible-core 2.18 continues after an unreachable host.
   serial: 1
   tasks:
     - name: Wait until its nodes may stop
@@ -36,14 +36,6 @@
         reboot_command: systemctl reboot
         reboot_timeout: "{{ hostvars.localhost.planned.seconds }}"
         test_command: "{{ 'systemctl is-active haproxy' if 'almanac_balancer' in group_names else 'true' }}"
-      # After an unreachable host, ansible-core 2.18 would reboot the next one, despite any_errors_fatal.
-      ignore_unreachable: true
-      register: rebooted
-
-    - name: End the run if the host is unreachable
-      ansible.builtin.fail:
-        msg: "{{ inventory_hostname }}: it is unreachable; restore its SSH access, and repeat this run"
-      when: rebooted is unreachable
 
     - name: Wait until its nodes are back in service
       almanac.cluster.maintenance:
