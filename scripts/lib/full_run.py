@@ -47,6 +47,7 @@ PARTS = [
     Part("chart-other", "release", "chart_|plain_manifests"),
     Part("hosts", "release", "production|rebuild"),
     Part("ansible-takeover", "release", "ansible_takeover"),
+    Part("ansible-used-hosts", "release", "ansible_used_hosts"),
     Part("ansible", "release", "ansible|collection"),
     Part("packages", "release", "image|systemd|deploy|compose|fetch_content"),
     Part("long", "release"),
