@@ -18,6 +18,7 @@
 #include <openssl/x509_vfy.h>
 
 #include "base/log.h"
+#include "tls/system_authorities.h"
 
 namespace almanac::tls {
 namespace {
@@ -75,19 +76,26 @@ void AddConfiguredAuthorities(X509_STORE* store) {
   }
 }
 
+void AddSystemAuthorities(X509_STORE* store, const SystemAuthorities& system) {
+  if (!system.is_bundle_hashed) LoadAuthorityFile(store, system.bundle);
+  for (const std::string& file : system.files) LoadAuthorityFile(store, file);
+  for (const std::string& path : system.directories) X509_STORE_load_path(store, path.c_str());
+  ERR_clear_error();
+}
+
 using AuthorityStore = std::unique_ptr<X509_STORE, decltype(&X509_STORE_free)>;
 /// Inode, size, and the seconds and nanoseconds of the last change.
 using FileStamp = std::tuple<ino_t, off_t, time_t, long>;
 
 struct SharedStore {
-  FileStamp stamp;
+  std::pair<FileStamp, FileStamp> stamp;  ///< Of the file and of the system's bundle.
   AuthorityStore store{nullptr, X509_STORE_free};
 };
 
 struct ClientRules {
   std::mutex mutex;
   Policy policy;
-  std::map<std::pair<std::string, std::string>, SharedStore> stores;  ///< By file and directory.
+  std::map<std::pair<std::string, std::string>, SharedStore> stores;  ///< By file and root.
 };
 
 /// Never destroyed, as above.
@@ -102,13 +110,16 @@ FileStamp StampOf(const std::string& file) {
   return {facts.st_ino, facts.st_size, facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec};
 }
 
-AuthorityStore LoadStore(const std::string& file, const std::string& directory) {
+AuthorityStore LoadStore(const std::string& file, const std::string& root) {
   AuthorityStore store(X509_STORE_new(), X509_STORE_free);
   if (store == nullptr || (!file.empty() && X509_STORE_load_file(store.get(), file.c_str()) != 1)) {
     ERR_clear_error();
     return {nullptr, X509_STORE_free};
   }
-  if (!directory.empty()) X509_STORE_load_path(store.get(), directory.c_str());
+  SystemAuthorities system = FindSystemAuthorities(root);
+  // An operator who names no file may have appended the cluster's authority to the bundle.
+  if (file.empty()) system.is_bundle_hashed = false;
+  AddSystemAuthorities(store.get(), system);
   AddConfiguredAuthorities(store.get());
   // Any trusted certificate ends a chain, not only a root.
   X509_STORE_set_flags(store.get(), X509_V_FLAG_TRUSTED_FIRST | X509_V_FLAG_PARTIAL_CHAIN);
@@ -122,6 +133,7 @@ void TrustAuthorities(std::string file, std::string directories) {
 }
 
 void AddTrustedAuthorities(ssl_ctx_st* context) {
+  AddSystemAuthorities(SSL_CTX_get_cert_store(context), FindSystemAuthorities());
   AddConfiguredAuthorities(SSL_CTX_get_cert_store(context));
 }
 
@@ -135,12 +147,12 @@ Status ApplyClientPolicy(ssl_ctx_st* context) {
   return ApplyPolicy(SharedRules().policy, context);
 }
 
-bool ShareAuthorities(ssl_ctx_st* context, const std::string& file, const std::string& directory) {
-  const FileStamp stamp = StampOf(file);
+bool ShareAuthorities(ssl_ctx_st* context, const std::string& file, const std::string& root) {
+  const std::pair stamp(StampOf(file), StampOf(FindSystemBundle(root)));
   const std::lock_guard lock(SharedRules().mutex);
-  SharedStore& shared = SharedRules().stores[{file, directory}];
+  SharedStore& shared = SharedRules().stores[{file, root}];
   if (shared.store == nullptr || shared.stamp != stamp) {
-    shared = {stamp, LoadStore(file, directory)};
+    shared = {stamp, LoadStore(file, root)};
   }
   return shared.store != nullptr &&
          SSL_CTX_set1_verify_cert_store(context, shared.store.get()) == 1;

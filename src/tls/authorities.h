@@ -20,7 +20,7 @@ namespace almanac::tls {
 /// skipped. Call it before other threads start. The files are read when TLS is first used.
 void TrustAuthorities(std::string file, std::string directories);
 
-/// Adds those authorities to a client's context. Thread-safe.
+/// Adds those authorities and the system's to a client's context. Thread-safe.
 void AddTrustedAuthorities(ssl_ctx_st* context);
 
 /// Limits later connections to a policy that CheckPolicy() accepts. Thread-safe.
@@ -29,10 +29,11 @@ void RestrictClients(Policy policy);
 /// Applies that policy to a client's context. Thread-safe.
 [[nodiscard]] Status ApplyClientPolicy(ssl_ctx_st* context);
 
-/// Makes a client's context trust those authorities, the PEM certificates in `file`, and the hashed
-/// ones in `directory`; either may be empty. Contexts share the certificates, which are read again
-/// only when `file` has changed. False if `file` cannot be used. Thread-safe.
+/// Makes a client's context trust those authorities, the system's below `root`, and the PEM
+/// certificates in `file`, which may be empty. Contexts share the certificates, which are read
+/// again only when `file` or the system's bundle has changed. False if `file` cannot be used.
+/// Thread-safe.
 [[nodiscard]] bool ShareAuthorities(ssl_ctx_st* context, const std::string& file,
-                                    const std::string& directory);
+                                    const std::string& root = "");
 
 }  // namespace almanac::tls

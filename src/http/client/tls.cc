@@ -10,6 +10,7 @@
 #include <openssl/x509_vfy.h>
 
 #include "tls/authorities.h"
+#include "tls/system_authorities.h"
 #include "tls/verification.h"
 
 namespace almanac::http {
@@ -19,27 +20,6 @@ namespace {
 std::string VerificationCause(long code, std::string_view detail) {
   if (code != X509_V_OK && code != X509_V_ERR_UNSPECIFIED) return tls::DescribeVerification(code);
   return tls::DescribeVerification(X509_V_ERR_HOSTNAME_MISMATCH) + " (" + std::string(detail) + ")";
-}
-
-/// libcurl's defaults.
-struct SystemAuthorities {
-  std::string file;
-  std::string directory;
-};
-
-const SystemAuthorities& OfSystem() {
-  static const auto& system = *[] {
-    char* file = nullptr;
-    char* directory = nullptr;
-    CURL* easy = curl_easy_init();
-    curl_easy_getinfo(easy, CURLINFO_CAINFO, &file);
-    curl_easy_getinfo(easy, CURLINFO_CAPATH, &directory);
-    auto* found =
-        new SystemAuthorities{file != nullptr ? file : "", directory != nullptr ? directory : ""};
-    curl_easy_cleanup(easy);
-    return found;
-  }();
-  return system;
 }
 
 /// A copy that outlives every connection. A process uses few different files.
@@ -55,12 +35,7 @@ CURLcode OnTlsContext(CURL* /*easy*/, void* context, void* ca_file) {
   auto* client = static_cast<ssl_ctx_st*>(context);
   if (!tls::ApplyClientPolicy(client)) return CURLE_SSL_CIPHER;
   if (ca_file == nullptr) return CURLE_OK;
-  // Our file takes the place of the system's bundle, but not of its directory.
-  const auto& own = *static_cast<const std::string*>(ca_file);
-  const SystemAuthorities& system = OfSystem();
-  const bool is_shared =
-      tls::ShareAuthorities(client, own.empty() ? system.file : own, system.directory) ||
-      (own.empty() && tls::ShareAuthorities(client, "", system.directory));
+  const bool is_shared = tls::ShareAuthorities(client, *static_cast<const std::string*>(ca_file));
   return is_shared ? CURLE_OK : CURLE_SSL_CACERT_BADFILE;
 }
 
@@ -92,6 +67,10 @@ void ApplyTls(CURL* easy, const ClientTls& tls) {
   curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, tls.insecure ? nullptr : KeptPath(tls.ca_file));
   curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, &OnTlsContext);
   curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);  // A cached store would replace ours.
+  // An HTTPS proxy is verified even if servers are not, and a static libcurl knows no bundle.
+  static const std::string* const bundle = KeptPath(tls::FindSystemBundle());
+  if (tls.insecure && !bundle->empty())
+    curl_easy_setopt(easy, CURLOPT_PROXY_CAINFO, bundle->c_str());
 }
 
 std::optional<std::string> TlsCause(CURL* easy, CURLcode code, std::string_view detail) {
