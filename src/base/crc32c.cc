@@ -5,6 +5,11 @@
 #include <array>
 #include <cstring>
 
+#if defined(__aarch64__)
+#include <arm_acle.h>
+#include <sys/auxv.h>
+#endif
+
 namespace almanac {
 namespace {
 
@@ -40,6 +45,17 @@ __attribute__((target("sse4.2"))) std::uint32_t Hardware(std::uint32_t crc, cons
   for (; n > 0; --n, ++p) narrow = __builtin_ia32_crc32qi(narrow, *p);
   return narrow;
 }
+#elif defined(__aarch64__)
+__attribute__((target("+crc"))) std::uint32_t Hardware(std::uint32_t crc, const unsigned char* p,
+                                                       std::size_t n) {
+  for (; n >= 8; n -= 8, p += 8) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, p, sizeof word);
+    crc = __crc32cd(crc, word);
+  }
+  for (; n > 0; --n, ++p) crc = __crc32cb(crc, *p);
+  return crc;
+}
 #endif
 
 }  // namespace
@@ -48,6 +64,9 @@ std::uint32_t Crc32c(std::string_view bytes, std::uint32_t seed) {
   const auto* p = reinterpret_cast<const unsigned char*>(bytes.data());
 #if defined(__x86_64__)
   static const bool has_instruction = __builtin_cpu_supports("sse4.2") != 0;
+  if (has_instruction) return ~Hardware(~seed, p, bytes.size());
+#elif defined(__aarch64__)
+  static const bool has_instruction = (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
   if (has_instruction) return ~Hardware(~seed, p, bytes.size());
 #endif
   return ~Portable(~seed, p, bytes.size());
