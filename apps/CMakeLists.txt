@@ -28,18 +28,31 @@ if(NOT ALMANAC_SANITIZE)  # Decision 0029; a sanitizer has an allocator of its o
 endif()
 almanac_program(influxd-gateway SOURCES influxd_gateway/main.cc DEPS almanac_gateway almanac_http_server)
 almanac_program(influxd-ctl SOURCES influxd_ctl/main.cc DEPS almanac_ctl)
+add_library(almanac_built_in_lookups OBJECT built_in_lookups.cc)
+target_compile_options(almanac_built_in_lookups PRIVATE ${ALMANAC_WARNINGS})
+if(ALMANAC_STATIC_ROOT)
+  foreach(program influxd-meta influxd-ctl influxd-gateway)
+    target_link_libraries(${program} PRIVATE almanac_built_in_lookups)
+    # For scripts/static_notices.
+    target_link_options(${program} PRIVATE LINKER:--dependency-file=${CMAKE_BINARY_DIR}/${program}.inputs)
+  endforeach()
+endif()
 # The second name under which document users know the tool.
 add_custom_command(TARGET influxd-ctl POST_BUILD
   COMMAND ${CMAKE_COMMAND} -E create_symlink influxd-ctl ${CMAKE_BINARY_DIR}/bin/influxd_ctl VERBATIM)
 # Their own documents, as packages install them.
 set(share ${CMAKE_BINARY_DIR}/share)
 file(MAKE_DIRECTORY ${share})
+string(STRIP "${CMAKE_CROSSCOMPILING_EMULATOR} \"$0\"" run)
+set(page ${CMAKE_SOURCE_DIR}/packaging/influxd-gateway.8)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
+execute_process(COMMAND gzip -9n INPUT_FILE ${page} OUTPUT_FILE ${share}/influxd-gateway.8.gz COMMAND_ERROR_IS_FATAL ANY)
 add_custom_command(TARGET influxd-meta POST_BUILD
-  COMMAND sh -c "\"$0\" manual | gzip -9n > influxd-meta.8.gz" $<TARGET_FILE:influxd-meta>
+  COMMAND sh -c "${run} manual | gzip -9n > influxd-meta.8.gz" $<TARGET_FILE:influxd-meta>
   WORKING_DIRECTORY ${share} VERBATIM)
 add_custom_command(TARGET influxd-ctl POST_BUILD
-  COMMAND sh -c "\"$0\" manual | gzip -9n > influxd-ctl.1.gz && \"$0\" completion > influxd-ctl" $<TARGET_FILE:influxd-ctl>
-  COMMAND sh -c "\"$0\" completion zsh > _influxd-ctl" $<TARGET_FILE:influxd-ctl>
+  COMMAND sh -c "${run} manual | gzip -9n > influxd-ctl.1.gz && ${run} completion > influxd-ctl" $<TARGET_FILE:influxd-ctl>
+  COMMAND sh -c "${run} completion zsh > _influxd-ctl" $<TARGET_FILE:influxd-ctl>
   COMMAND ${CMAKE_COMMAND} -E create_symlink influxd-ctl.1.gz ${share}/influxd_ctl.1.gz
   COMMAND ${CMAKE_COMMAND} -E create_symlink influxd-ctl ${share}/influxd_ctl
   WORKING_DIRECTORY ${share} VERBATIM)

@@ -95,6 +95,7 @@ install(FILES ${CMAKE_BINARY_DIR}/share/influxd-ctl ${CMAKE_BINARY_DIR}/share/in
 install(FILES ${CMAKE_BINARY_DIR}/share/_influxd-ctl DESTINATION share/zsh/vendor-completions COMPONENT tool)
 
 install(TARGETS influxd-gateway RUNTIME COMPONENT gateway)
+install(FILES ${CMAKE_BINARY_DIR}/share/influxd-gateway.8.gz DESTINATION share/man/man8 COMPONENT gateway)
 install(PROGRAMS ${CMAKE_SOURCE_DIR}/packaging/gateway-redirect DESTINATION libexec/almanac COMPONENT gateway)
 configure_file(${CMAKE_SOURCE_DIR}/packaging/install_gateway.cmake.in ${CMAKE_BINARY_DIR}/bundle/install_gateway.cmake @ONLY)
 install(SCRIPT ${CMAKE_BINARY_DIR}/bundle/install_gateway.cmake COMPONENT gateway)
@@ -116,6 +117,10 @@ foreach(pair server:almanac-meta tool:almanac-ctl gateway:almanac-gateway client
   install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION share/doc/${package} RENAME copyright COMPONENT ${component})
   install(FILES ${CMAKE_SOURCE_DIR}/NOTICE ${CMAKE_SOURCE_DIR}/THIRD_PARTY.md ${CMAKE_SOURCE_DIR}/CHANGELOG.md
           DESTINATION share/doc/${package} COMPONENT ${component})
+  if(ALMANAC_STATIC_ROOT)
+    install(FILES ${CMAKE_BINARY_DIR}/bundle/sbom.cdx.json ${CMAKE_BINARY_DIR}/bundle/THIRD_PARTY_LIBRARIES.txt
+            DESTINATION share/doc/${package} COMPONENT ${component})
+  endif()
   string(TOUPPER ${component} upper)
   set(CPACK_DEBIAN_${upper}_PACKAGE_NAME ${package})
 endforeach()
@@ -158,6 +163,19 @@ set(CPACK_DEBIAN_GATEWAY_PACKAGE_CONTROL_EXTRA ${debian}/gateway/postinst ${debi
 set(CPACK_COMPONENT_CLIENT_DESCRIPTION "Client library of the metadata plane of a clustered InfluxDB 1.x\n Headers, a static library, CMake and pkg-config files.")
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_DEPENDS "libboost-json${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev, libcurl4-openssl-dev, libssl-dev, libspdlog-dev, libfmt-dev, libdeflate-dev, libxxhash-dev, libcrypt-dev")
+
+if(ALMANAC_STATIC_ROOT)
+  add_custom_target(almanac_static_notices
+    COMMAND ${CMAKE_SOURCE_DIR}/scripts/static_notices ${ALMANAC_STATIC_ROOT} ${CMAKE_BINARY_DIR} ${PROJECT_VERSION}
+    DEPENDS influxd-meta influxd-ctl influxd-gateway
+    VERBATIM)
+  add_dependencies(almanac_installable almanac_static_notices)
+  list(REMOVE_ITEM CPACK_COMPONENTS_ALL client)
+  foreach(component SERVER TOOL GATEWAY)
+    set(CPACK_DEBIAN_${component}_PACKAGE_SHLIBDEPS OFF)
+    string(APPEND CPACK_COMPONENT_${component}_DESCRIPTION "\n This build is linked statically.")
+  endforeach()
+endif()
 include(CPack)
 
 add_custom_target(packages

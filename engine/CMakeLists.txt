@@ -11,16 +11,23 @@ set(ALMANAC_ENGINE_DIR ${CMAKE_BINARY_DIR}/engine CACHE PATH "Where cargo builds
 file(GLOB engine_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.rs)
 set(engine_manifest ${CMAKE_CURRENT_SOURCE_DIR}/Cargo.toml)
 set(engine_inputs ${engine_sources} ${engine_manifest} ${CMAKE_CURRENT_SOURCE_DIR}/Cargo.lock)
+set(engine_output ${ALMANAC_ENGINE_DIR})
+if(ALMANAC_STATIC_ROOT)
+  set(engine_target ${CMAKE_SYSTEM_PROCESSOR}-unknown-linux-gnu)
+  set(engine_options --target ${engine_target} --config "build.rustc='${ALMANAC_STATIC_ROOT}/rustc'")
+  string(APPEND engine_output /${engine_target})
+  list(APPEND engine_inputs ${ALMANAC_STATIC_ROOT}/rustc)
+endif()
 
 # almanac_engine_library(NAME [cargo's arguments...]). Both libraries use one profile and one directory, so that cargo
 # builds their dependencies once. It gives both the same file name, so each is copied before the other is built.
 function(almanac_engine_library name)
-  set(archive ${ALMANAC_ENGINE_DIR}/lib${name}.a)
+  set(archive ${engine_output}/lib${name}.a)
   add_custom_command(
     OUTPUT ${archive}
     COMMAND ${ALMANAC_CARGO} build --release --locked --quiet
-            --manifest-path ${engine_manifest} --target-dir ${ALMANAC_ENGINE_DIR} ${ARGN}
-    COMMAND ${CMAKE_COMMAND} -E copy ${ALMANAC_ENGINE_DIR}/release/libalmanac_engine.a ${archive}
+            --manifest-path ${engine_manifest} --target-dir ${ALMANAC_ENGINE_DIR} ${engine_options} ${ARGN}
+    COMMAND ${CMAKE_COMMAND} -E copy ${engine_output}/release/libalmanac_engine.a ${archive}
     DEPENDS ${engine_inputs}
     COMMENT "Building the Raft engine (${name})"
     VERBATIM)

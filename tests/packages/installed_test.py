@@ -87,6 +87,13 @@ class Installed(unittest.TestCase):
                 self.assertIn(".TH", f.read())
         self.assertIn("Usage: influxd_ctl ", run(self.path("bin/influxd_ctl"), "--help"))
 
+    def test_the_gateways_manual_page_has_every_command_and_flag(self):
+        with gzip.open(self.path("share/man/man8/influxd-gateway.8.gz"), "rt", encoding="utf-8") as f:
+            page = f.read().replace("\\-", "-")
+        usage = run(self.path("bin/influxd-gateway"), "help")
+        self.assertEqual(set(re.findall(r"^\.TP\n\.BI? ([a-z-]+)", page, re.M)),
+                         {"help", *re.findall(r"(?:^  (?=-)| influxd-gateway )([a-z-]+)", usage, re.M)})
+
     def test_nothing_is_outside_the_prefix_and_the_unit_points_into_it(self):
         for prefix in ("/opt/there", "/usr"):
             with tempfile.TemporaryDirectory(dir=self.root) as root:
