@@ -73,4 +73,8 @@ jobs:
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           docker push "$image"
       - name: Publish the files
-        run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --notes "CHANGELOG.md lists the changes."
+        # A release has no folders, so each folder of static/ becomes an archive.
+        run: |
+          for folder in amd64 arm64 sources; do tar -C dist -cf "dist/static-$folder.tar" "static/$folder"; done
+          rm -r dist/static
+          gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --notes "CHANGELOG.md lists the changes."
