@@ -28,9 +28,13 @@ if(NOT ALMANAC_SANITIZE)  # Decision 0029; a sanitizer has an allocator of its o
 endif()
 almanac_program(influxd-gateway SOURCES influxd_gateway/main.cc DEPS almanac_gateway almanac_http_server)
 almanac_program(influxd-ctl SOURCES influxd_ctl/main.cc DEPS almanac_ctl)
-add_library(almanac_built_in_lookups OBJECT built_in_lookups.cc)
-target_compile_options(almanac_built_in_lookups PRIVATE ${ALMANAC_WARNINGS})
+# Every build has these two targets, so that the linters see their files.
+add_library(almanac_built_in_lookups OBJECT EXCLUDE_FROM_ALL built_in_lookups.cc)
+add_library(almanac_static_start OBJECT EXCLUDE_FROM_ALL influxd_meta/static_start.cc)
+set_property(TARGET almanac_built_in_lookups almanac_static_start APPEND PROPERTY COMPILE_OPTIONS ${ALMANAC_WARNINGS})
 if(ALMANAC_STATIC_ROOT)
+  target_link_libraries(influxd-meta PRIVATE almanac_static_start)
+  target_link_options(influxd-meta PRIVATE LINKER:--wrap=_dl_non_dynamic_init)
   foreach(program influxd-meta influxd-ctl influxd-gateway)
     target_link_libraries(${program} PRIVATE almanac_built_in_lookups)
     # For scripts/static_notices.
