@@ -25,7 +25,8 @@ SHAPES = (
     "SELECT bytes::float, load::integer FROM net LIMIT 5 OFFSET 2",
     "SELECT mean(*) FROM net; SELECT last(*) FROM net",
     "SELECT mean(absent), count(load) FROM net",
-    "SELECT difference(state) FROM net WHERE host = 'absent'",
+    # Without the cast, this is a limit of the gateway, which gateway_streams_test.py explains and checks.
+    "SELECT difference(state::float) FROM net WHERE host = 'absent'",
     "SELECT mean(state) FROM net WHERE host = 'absent'",
     "SELECT * FROM absent",
     "SHOW TAG VALUES EXACT CARDINALITY FROM net WITH KEY = host",
