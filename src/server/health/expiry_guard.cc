@@ -153,11 +153,11 @@ std::vector<HealthReason> ExpiryGuard::warnings() const {
   std::vector<HealthReason> reasons;
   reasons.reserve(refusals_.size());
   for (const auto& [name, refusal] : refusals_) {
-    reasons.push_back(
-        {Verdict::kDegraded, "expiry-refused",
-         "data node " + name + " tries to delete shard groups of " + refusal.policy +
-             " that have not expired by the clocks of most hosts; they are kept",
-         "synchronize the clocks of all hosts, for example with NTP, and check this node's first"});
+    reasons.push_back({Verdict::kDegraded, "expiry-refused",
+                       "data node " + name + " tries to delete shard groups of " + refusal.policy +
+                           " that have not expired by the clocks of most hosts; they are kept",
+                       "synchronize the clocks, for example with NTP; either this node's is ahead, "
+                       "or those of other hosts are behind"});
   }
   return reasons;
 }

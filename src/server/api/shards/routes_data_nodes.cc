@@ -107,7 +107,7 @@ void RemoveListed(const CallPtr& call, std::string address) {
     const OrphanedShards orphans(*context.store.view()->cluster, id);
     auto removed = context.data.nodes.Remove(address, force, call->origin());
     if (!removed) return FailOperation(call, removed.error());
-    if (!gap.empty()) removed->warning += (removed->warning.empty() ? "" : "; ") + gap;
+    if (!gap.empty()) removed->warning.insert(0, gap + (removed->warning.empty() ? "" : "; "));
     const std::string loss = orphans.Describe(*context.store.view()->cluster, force == Force::kYes);
     // As recorded, scripts hear nothing of the node's own shards: influxd-ctl prints a notice only
     // for people and with -o json.
