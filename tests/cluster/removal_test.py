@@ -35,10 +35,10 @@ def ask(node, method, path, body=None, timeout=60):
         return status, answer.decode("utf-8", "replace"), headers
 
 
-def remove(cluster, node, force=False, among=None):
+def remove(cluster, node, force=False, among=None, leader=None):
     """POST /remove at whoever leads; follows one redirect as a client would."""
     form = "httpAddr=" + node.http + ("&force=true" if force else "")
-    asked = cluster.leader(among=among)
+    asked = leader or cluster.leader(among=among)
     status, text, headers = ask(asked, "POST", "/remove", form)
     if status == 307:
         asked = next(n for n in cluster.nodes if "//" + n.http + "/" in headers["Location"])
@@ -232,7 +232,7 @@ class Removal(unittest.TestCase):
                 cluster.write_one("d-kept")
                 leader = cluster.leader()
                 both = sorted(cluster.nodes, key=lambda n: n is not leader)
-                threads = [threading.Thread(target=remove, args=(cluster, n, False, [leader])) for n in both]
+                threads = [threading.Thread(target=remove, args=(cluster, n), kwargs={"leader": leader}) for n in both]
                 for thread in threads:
                     thread.start()
                 for thread in threads:
