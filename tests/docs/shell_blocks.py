@@ -50,6 +50,14 @@ def extract(markdown: str, heading: str) -> list[Block]:
     return blocks
 
 
+def with_borrowed_steps(markdown: str) -> str:
+    """Replaces each link `[step N of ...](PAGE#steps)` with the text of that step, as a reader would follow it."""
+    def step(link: re.Match[str]) -> str:
+        steps = (ROOT / "docs" / link[2]).read_text().partition("\n## Steps\n")[2]
+        return re.findall(rf"(?ms)^{link[1]}\. .*?(?=^\S)", steps)[0]
+    return re.sub(r"\[step (\d+) of [^\]]+\]\((\w+\.md)#steps\)", step, markdown)
+
+
 def enter_private_network() -> None:
     """Restarts this program in a network namespace that has only loopback, so that pages can use the default ports."""
     if _INSIDE not in os.environ:

@@ -69,7 +69,8 @@ def supply_downloads(admin):
 
 def follow(page, admin, hosts, heading="Steps"):
     """Runs the steps of a manual page on `admin`, and returns the output of each block."""
-    blocks = shell_blocks.extract((shell_blocks.ROOT / "docs" / page).read_text(), heading)
+    text = shell_blocks.with_borrowed_steps((shell_blocks.ROOT / "docs" / page).read_text())
+    blocks = shell_blocks.extract(text, heading)
     with shell_blocks.shell({}) as shell:
         try:
             outputs = shell.run(blocks, timeout=600, prefix=admin.prefix())
