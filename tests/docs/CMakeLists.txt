@@ -18,3 +18,6 @@ add_test(NAME real_nodes_demo_test
                  ${CMAKE_SOURCE_DIR}/scripts/demo $<TARGET_FILE_DIR:influxd-meta> $<TARGET_FILE:influxd-meta>
                  $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-example> $<TARGET_FILE:almanac-fake-data-node>)
 set_tests_properties(real_nodes_demo_test PROPERTIES LABELS "real-nodes;long" TIMEOUT 400 SKIP_RETURN_CODE 77)
+
+add_test(NAME docs_site_test COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/site_test.py)
+set_tests_properties(docs_site_test PROPERTIES LABELS long TIMEOUT 300)

@@ -1,0 +1,73 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Hooks for MkDocs: the menu, the rendering of pages, and the text for the search.
+
+The pages are CommonMark, as on GitHub. The parser of MkDocs is not: it ends a numbered list at the first block of code.
+These hooks therefore render them with markdown-it.
+"""
+import collections
+import importlib
+import json
+import re
+from pathlib import Path
+from typing import Any
+
+# Imported by name, so that the type checker runs on machines that do not build the site.
+PARSER = importlib.import_module("markdown_it").MarkdownIt("commonmark").enable("table")
+#: One entry for each heading of each page, as theme/search.js reads them.
+SECTIONS: list[dict[str, str]] = []
+
+
+def on_config(config: Any) -> None:
+    """Each heading of the manual's index becomes a part of the menu, with the links that begin its list items."""
+    index = Path(config["docs_dir"], "docs/README.md").read_text(encoding="utf-8")
+    config["nav"] = []
+    for part in index.split("\n## ")[1:]:
+        links = re.findall(r"(?m)^- \[(.+?)\]\((.+?)\)", part)
+        pages = [{title: f"docs/{path}".removeprefix("docs/../")} for title, path in links]
+        config["nav"].append({part.splitlines()[0]: pages})
+
+
+def site_link(target: str) -> str:
+    if re.match(r"[a-z]+:", target):
+        return target
+    path, mark, anchor = target.partition("#")
+    path = re.sub(r"README\.md$|(?<=/)$", "index.md", path)
+    return re.sub(r"\.md$", ".html", path) + mark + anchor
+
+
+def plain_text(token: Any) -> str:
+    if token.type == "inline":
+        return "".join(" " if child.type == "softbreak" else child.content for child in token.children)
+    return str(token.content) if token.type == "fence" else ""
+
+
+def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
+    """Leaves the page's HTML and headings in `page.meta` for the theme, and gives MkDocs nothing to parse."""
+    tokens = PARSER.parse(markdown)
+    title = plain_text(tokens[1])
+    headings = []
+    uses: collections.Counter[str] = collections.Counter()
+    for position, token in enumerate(tokens):
+        if token.type == "heading_open":
+            heading = plain_text(tokens[position + 1])
+            # GitHub's rule, because the programs print these anchors.
+            name = re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
+            anchor = f"{name}-{uses[name]}" if uses[name] else name
+            uses[name] += 1
+            token.attrSet("id", anchor)
+            SECTIONS.append({"url": f"{page.url}#{anchor}", "page": title, "heading": heading, "text": ""})
+            if token.tag == "h2":
+                headings.append((anchor, heading))
+        elif tokens[position - 1].type != "heading_open" and (text := plain_text(token)):
+            SECTIONS[-1]["text"] += text + " "
+        for child in token.children or ():
+            if child.type == "link_open":
+                child.attrSet("href", site_link(child.attrGet("href")))
+    page.meta.update(title=title, headings=headings, html=PARSER.renderer.render(tokens, PARSER.options, {}))
+    return ""
+
+
+def on_post_build(config: Any) -> None:
+    """Writes a script, because a page that was opened from a file may not fetch JSON."""
+    Path(config["site_dir"], "sections.js").write_text(f"const SECTIONS = {json.dumps(SECTIONS)};\n", encoding="utf-8")

@@ -1,0 +1,7 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What search.html loads before search.js.
+interface Section { url: string; page: string; heading: string; text: string }
+declare const SECTIONS: Section[];
+declare const lunr: any;

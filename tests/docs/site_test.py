@@ -1,0 +1,58 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Builds the manual's site, follows its links, and searches it in Chromium from the files."""
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "scripts/lib"))
+from browser import Browser  # noqa: E402
+
+
+class Site(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.site = Path(cls.enterClassContext(tempfile.TemporaryDirectory())).resolve() / "site"
+        subprocess.run([ROOT / "scripts/build_site", cls.site], check=True)
+        cls.browser = cls.enterClassContext(Browser())
+
+    def search(self, text):
+        self.browser.driver.get((self.site / "docs/overview.html").as_uri())
+        self.browser.script("document.querySelector('input').focus()")
+        self.browser.press(text, "\n")
+        self.browser.wait("the results", lambda: any(self.browser.texts("#results")))
+        self.assertEqual(self.browser.errors(), [])
+        return self.browser.texts("#results a")
+
+    def test_every_link_has_its_target_and_no_page_needs_the_network(self):
+        pages = {path: path.read_text() for path in self.site.rglob("*.html")}
+        self.assertGreater(len(pages), len(list(ROOT.glob("docs/*.md"))))
+        broken = []
+        for path, html in pages.items():
+            for tag, name, anchor in re.findall(r'<(\w+) [^>]*?(?:href|src)="([^"#]*)#?([^"]*)"', html):
+                if tag == "a" and name.startswith("https://"):
+                    continue
+                target = (path.parent / name).resolve() if name else path
+                if not target.is_file() or anchor and f'id="{anchor}"' not in pages[target]:
+                    broken.append((path.name, name, anchor))
+        self.assertEqual(broken, [])
+
+    def test_a_block_of_code_stays_in_its_numbered_step(self):
+        self.browser.driver.get((self.site / "docs/production.html").as_uri())
+        self.assertIn("ansible-playbook", self.browser.texts("#steps ~ ol > li:nth-child(3) pre")[0])
+
+    def test_search_finds_words_and_exact_names(self):
+        self.assertIn("Data nodes: A DELETE can deadlock a shard", self.search("deadlocked deletes")[:3])
+        self.assertIn("Configuration: Shard jobs", self.search("merge-write-rate")[:2])
+
+    def test_search_takes_any_text(self):
+        for text in ("zzzz: ^~ <qqqq>", "*"):
+            self.assertEqual(self.search(text), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
