@@ -34,16 +34,22 @@ class Release(unittest.TestCase):
             (tree / path).write_text(text)
         subprocess.run(["dpkg-deb", "--build", tree, self.packages], check=True, capture_output=True)
 
-    def release(self):
-        return subprocess.run([ROOT / "scripts/release", self.packages, self.folder], capture_output=True, text=True)
+    def release(self, *options):
+        return subprocess.run([ROOT / "scripts/release", *options, self.packages, self.folder],
+                              capture_output=True, text=True)
 
     def test_the_folder_has_this_version_of_everything_with_its_checksum(self):
         self.pack("almanac-meta", "0.0.1")
-        self.assertEqual(self.release().stderr, "")
+        (self.work / "site").mkdir()
+        (self.work / "site/index.html").touch()
+        self.assertEqual(self.release("--site", self.work / "site").stderr, "")
+        manual = f"almanac-manual-{VERSION}"
+        with tarfile.open(self.folder / f"{manual}.tar.gz") as archive:
+            self.assertIn(f"{manual}/index.html", archive.getnames())
         name = f"almanac-{VERSION}-linux-{ARCHITECTURE}"
         (chart,) = self.folder.glob("*.tgz")
         collection = f"almanac-cluster-{VERSION}.tar.gz"
-        files = {chart.name, collection, name + ".tar.gz",
+        files = {chart.name, collection, name + ".tar.gz", manual + ".tar.gz",
                  *(f"{package}_{VERSION}_{ARCHITECTURE}.deb" for package in FILES)}
         self.assertEqual({path.name for path in self.folder.iterdir()}, files | {"SHA256SUMS"})
         checked = subprocess.check_output(["sha256sum", "--check", "SHA256SUMS"], cwd=self.folder, text=True)
