@@ -24,7 +24,11 @@ Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, 
       buffer_(kReadBufferBytes),
       environment_{loop, shared_, options_.node, options_.tls.get(), buffer_},
       watch_(loop, options_.node, shared_, [this] { FollowNode(); }),
-      poller_({loop, sender, files, options_.config, shared_.gate, [this] { AdvanceAll(); }}) {}
+      poller_({loop.clock(),
+               [&loop](Instant when, Task task) {
+                 loop.Post([&loop, when, task = std::move(task)] { loop.RunAt(when, task); });
+               },
+               sender, files, options_.config, shared_.gate, [this] { AdvanceAll(); }}) {}
 
 void Gateway::Start() {
   poller_.Update();

@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/os/named_file.h"
+#include "base/os/socket.h"
 #include "credentials/token.h"
 #include "http/json.h"
 #include "http/json_fields.h"
@@ -46,7 +47,7 @@ void VerdictPoller::Update() {
   const bool is_new_start = std::exchange(start_, gate.start()) != gate.start();
   const bool had_answered = std::exchange(has_node_answered_, gate.has_answered());
   const bool reads_wait =
-      !had_answered && has_node_answered_ && gate.VerdictAt(env_.loop.clock().Now()) == nullptr;
+      !had_answered && has_node_answered_ && gate.VerdictAt(env_.clock.Now()) == nullptr;
   if (!is_new_start && !reads_wait) return;
   is_hurried_ = true;
   BeginRound();
@@ -69,13 +70,13 @@ void VerdictPoller::BeginRound() {
   });
   const bool is_submitted = reader_.Submit([this, text, path, then] {
     *text = ReadNamedFile(env_.files, path, kServerListBytesMax);
-    env_.loop.Post(then);
+    env_.run_at(env_.clock.Now(), then);
   });
   if (!is_submitted) PauseRound("an earlier read of " + path + " has not ended");
 }
 
 void VerdictPoller::Ask() {
-  const Clock& clock = env_.loop.clock();
+  const Clock& clock = env_.clock;
   const Instant now = clock.Now();
   http::ClientRequest request;
   request.url = (env_.config.meta_tls ? "https://" : "http://") + servers_.back() +
@@ -92,7 +93,7 @@ void VerdictPoller::Ask() {
   const Task then = UnlessSuperseded([this, response, now] { Receive(*response, now); });
   env_.sender.Send(std::move(request), [this, response, then](Result<http::ClientResponse> got) {
     *response = std::move(got);
-    env_.loop.Post(then);
+    env_.run_at(env_.clock.Now(), then);
   });
 }
 
@@ -118,18 +119,18 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
   env_.gate.NoteVerdict(start_, {SortedShardsIn(body, "behind"), SortedShardsIn(body, "covered")},
                         asked_at);
   // The pause bounds the load if two gateways claim one node, and end each other's requests.
-  env_.loop.RunAt(asked_at + kBetweenPollRounds / 5, UnlessSuperseded([this] { Ask(); }));
+  env_.run_at(asked_at + kBetweenPollRounds / 5, UnlessSuperseded([this] { Ask(); }));
   env_.on_verdict();
 }
 
 void VerdictPoller::PauseRound(const std::string& why) {
-  const Instant now = env_.loop.clock().Now();
+  const Instant now = env_.clock.Now();
   is_hurried_ = false;
   if (env_.gate.VerdictAt(now) == nullptr && std::exchange(logged_failure_, why) != why) {
     log::Warn("No verdict from the leader; serving reads even if the node is behind",
               {{"error", why}});
   }
-  env_.loop.RunAt(now + kBetweenPollRounds, UnlessSuperseded([this] { BeginRound(); }));
+  env_.run_at(now + kBetweenPollRounds, UnlessSuperseded([this] { BeginRound(); }));
 }
 
 }  // namespace almanac::gateway

@@ -7,12 +7,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "base/os/event_loop.h"
 #include "base/os/file_system.h"
+#include "base/os/thread.h"
 #include "config/node_config.h"
 #include "gateway/read_gate.h"
 #include "http/client/client.h"
@@ -21,7 +22,9 @@ namespace almanac::gateway {
 
 /// The referenced objects must outlive the poller, and the sender must stop before it is destroyed.
 struct PollerEnvironment {
-  EventLoop& loop;
+  const Clock& clock;
+  /// Runs a task on the loop, at that time or later. Thread-safe.
+  std::function<void(Instant, Task)> run_at;
   http::Sender& sender;
   FileSystem& files;
   const server::NodeConfig& config;

@@ -3,14 +3,12 @@
 //
 // GET /data-ready: whether a data node should get clients. A node is reported as not ready only if
 // the leader has decided so.
-#include <algorithm>
 #include <string>
 
 #include <boost/json.hpp>
 
 #include "server/api/routes.h"
 #include "server/census/census.h"
-#include "server/census/disk_identity.h"
 #include "server/fitness/readiness.h"
 
 namespace almanac::server::routes {
@@ -22,21 +20,6 @@ constexpr std::chrono::milliseconds kLeaderReadinessPatience{1500};
 constexpr std::size_t kReadinessNameBytesMax = 300;
 /// Only a node that is not ready gets this status, so a probe can treat any other as ready.
 constexpr int kGetsNoClientsStatus = 409;
-
-/// Whether a node is kept from clients because it may have restarted. Without a sign of a restart,
-/// that needs a checked node to take them. Otherwise a new cluster's first write would bar every
-/// node.
-bool CountsAsRestarted(const Census& census, const fitness::Evidence& evidence, NodeId id) {
-  const CensusReport& report = evidence.census;
-  const DataNodeReport* node = report.Find(id);
-  if (node == nullptr || !census.MayHaveRestarted(report, id)) return false;
-  if (node->listing && census.HasRestartedSince(*node)) return true;
-  const fitness::Judge judge(evidence);
-  return std::ranges::any_of(report.nodes, [&](const DataNodeReport& other) {
-    return (other.is_start_checked || RecordedEpoch(evidence.cluster, other.node.id) != 0) &&
-           !census.HasRestartedSince(other) && ReadinessOf(judge, other.node.id).gets_clients();
-  });
-}
 
 /// For the data node with this TCP address, HTTP address or id.
 fitness::Readiness LeadersReadiness(const ApiContext& context, const std::string& name) {
@@ -51,9 +34,8 @@ fitness::Readiness LeadersReadiness(const ApiContext& context, const std::string
       asked = node.id;
     }
   }
-  fitness::Evidence evidence{*report, *cluster, context.clock.WallNow()};
-  if (CountsAsRestarted(context.data.census, evidence, asked)) evidence.restarted = asked;
-  return ReadinessOf(fitness::Judge(evidence), asked);
+  return fitness::ReadinessNow(context.data.census, {*report, *cluster, context.clock.WallNow()},
+                               asked);
 }
 
 void ReplyReadiness(const CallPtr& call, fitness::Readiness readiness) {

@@ -1,0 +1,93 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs the simulation of absences. ALMANAC_FIRST_SEED and ALMANAC_SEEDS select the seeds; a single
+// seed prints its trace.
+#include <cstdlib>
+#include <functional>
+#include <iostream>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "base/log.h"
+#include "testing/sim/absences/scenario.h"
+#include "testing/sim/fiber_scheduler.h"
+
+namespace almanac::testing::sim::absences {
+namespace {
+
+std::uint64_t Setting(const char* name, std::uint64_t fallback) {
+  const char* value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): one thread.
+  return value != nullptr ? std::stoull(value) : fallback;
+}
+
+Counts RunSeeds(std::uint64_t usual_seeds, const std::function<void(Scenario&, Random&)>& body) {
+  log::SetSink([](log::Level, std::string_view) {}, log::Level::kError);
+  const std::uint64_t first = Setting("ALMANAC_FIRST_SEED", 1);
+  const std::uint64_t seeds = Setting("ALMANAC_SEEDS", usual_seeds);
+  Counts counts;
+  DigestBuilder traces;
+  for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
+    SimWorld world(seed);
+    world.trace().Print(seeds == 1);
+    FiberScheduler scheduler(world.queue());
+    static_cast<void>(scheduler.Start([&] {
+      Scenario scenario(world, counts);
+      body(scenario, world.random());
+      scenario.Wait(kRecovery + seconds(15));
+    }));
+    while (scheduler.alive() > 0) world.RunFor(seconds(1));
+    EXPECT_TRUE(world.violations().empty()) << "seed " << seed << " " << world.violations().front();
+    traces.Add(world.trace().digest());
+  }
+  std::cout << seeds << " seeds, with the digest " << traces.Finish().value << "\n";
+  return counts;
+}
+
+/// No limit may be what lets these cases pass.
+void ExpectNoStaleRead(Duration uptime, Absence absence, Duration time) {
+  Counts counts = RunSeeds(20, [&](Scenario& scenario, Random& random) {
+    scenario.Join(3);
+    scenario.Wait(uptime + Between(random, {}, seconds(1)));
+    scenario.TakeAway(scenario.host(2), absence, time);
+  });
+  EXPECT_GT(counts["a gateway kept a stale copy back"], 0U);
+  for (const auto& [kind, count] : counts) EXPECT_FALSE(kind.starts_with("limit")) << kind;
+}
+
+TEST(Absences, AReinstalledHostIsNotRead) {
+  ExpectNoStaleRead(seconds(20), Absence::kReinstalled, seconds(20));
+}
+
+TEST(Absences, APausedHostIsNotRead) {
+  ExpectNoStaleRead(seconds(20), Absence::kPause, seconds(25));
+}
+
+TEST(Absences, ARestartRightAfterAddDataIsNoticed) {
+  ExpectNoStaleRead({}, Absence::kRestart, seconds(1));
+}
+
+TEST(Absences, AbsentServersCostOneWait) {
+  Counts counts = RunSeeds(10, [](Scenario& scenario, Random& /*random*/) {
+    scenario.Join(3);
+    scenario.Wait(seconds(20));
+    scenario.ChangeLeader(seconds(120), /*crashes=*/true);
+  });
+  EXPECT_GT(counts["a healthy node was asked"], 0U);
+}
+
+TEST(Absences, AtRandom) {
+  Counts counts = RunSeeds(150, [](Scenario& scenario, Random& random) {
+    scenario.Join(3 + random.Below(2));
+    scenario.Wait(Between(random, {}, seconds(random.Chance(0.3) ? 1 : 20)));
+    scenario.RunRandomEpisode();
+    scenario.Wait(Between(random, seconds(10), seconds(50)));
+    scenario.RunRandomEpisode();
+  });
+  for (const auto& [kind, count] : counts) std::cout << kind << ": " << count << "\n";
+  EXPECT_GT(counts["a healthy node was asked"], 0U);
+}
+
+}  // namespace
+}  // namespace almanac::testing::sim::absences

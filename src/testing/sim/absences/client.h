@@ -1,0 +1,148 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// A client that obeys /data-ready, and tries every way to read every copy. It checks two promises:
+// it reads no stale copy while a current one is reachable, and no healthy node loses its clients or
+// its reads. It judges by what has really happened, never by what the census believes. Each
+// exception is a limit that the manual states.
+//
+// Layer: testing/sim.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "testing/sim/absences/cluster.h"
+
+namespace almanac::testing::sim::absences {
+
+/// A shorter pause or loss of the network can go unnoticed.
+inline constexpr seconds kUnnoticedAbsence{12};
+/// A node that has had no fault for this long, and lacks no point, is healthy.
+inline constexpr seconds kRecovery{25};
+/// A new leader has read the queues and reached the gateways within this time.
+inline constexpr seconds kNewLeader{10};
+
+/// How often each kind of observation was made.
+using Counts = std::map<std::string, std::uint64_t>;
+
+class Client {
+ public:
+  Client(SimWorld& world, SimCluster& cluster, Counts& counts)
+      : world_(world), cluster_(cluster), counts_(counts) {}
+
+  void NoteFault(const Host& host, bool can_go_unnoticed) {
+    hosts_[&host] = {Instant::max(), can_go_unnoticed};
+  }
+  void NoteReturn(const Host& host) {
+    hosts_[&host].sick_at = now();
+    Check();
+  }
+
+  void Check() {
+    if (cluster_.leader() == 0) leaderless_at_ = now();
+    std::set<const Host*> askers;
+    for (const Host& host : cluster_.hosts) {
+      if (!host.answers() || host.id == NodeId()) continue;
+      History& history = hosts_[&host];
+      if (LacksPoints(host)) {
+        history.sick_at = std::max(history.sick_at, now());
+      } else if (history.sick_at < now()) {
+        history.can_go_unnoticed = false;
+      }
+      const auto readiness = cluster_.ReadinessOf(host);
+      if (std::exchange(history.readiness, Name(readiness)) != Name(readiness)) {
+        world_.trace().Add(host.name() + " is " + history.readiness, {});
+      }
+      if (readiness.gets_clients() && host.is_attached()) askers.insert(&host);
+      if (!IsHealthy(host)) continue;
+      ++counts_["a healthy node was asked"];
+      if (!readiness.gets_clients()) Report(host, "is healthy, but " + history.readiness);
+    }
+    for (const auto& [id, shard] : cluster_.shards) {
+      const bool is_asked_remotely = std::ranges::any_of(
+          askers, [&](const Host* asker) { return std::ranges::count(shard.owners, asker) == 0; });
+      for (Host* owner : shard.owners) {
+        if (askers.contains(owner)) CheckRead(*owner, id, "its clients");
+        if (is_asked_remotely && owner->answers()) ReadThroughGateway(*owner, id);
+      }
+    }
+  }
+
+ private:
+  struct History {
+    Instant sick_at = Instant::min();  ///< When it last had a fault, or lacked points.
+    bool can_go_unnoticed = false;
+    std::string readiness{};
+    std::optional<Instant> held_since{};  ///< In the present time without a settled leader.
+  };
+
+  [[nodiscard]] Instant now() const { return world_.clock().Now(); }
+  [[nodiscard]] bool IsHealthy(const Host& host) {
+    return hosts_[&host].sick_at < now() - kRecovery;
+  }
+  [[nodiscard]] bool IsLeaderSettled() const { return leaderless_at_ < now() - kNewLeader; }
+  [[nodiscard]] Points Missing(const Host& host, ShardId id) const {
+    return cluster_.shards.at(id).acknowledged & ~host.PointsOf(id);
+  }
+  [[nodiscard]] bool LacksPoints(const Host& host) const {
+    return std::ranges::any_of(cluster_.shards, [&](const auto& each) {
+      return std::ranges::count(each.second.owners, &host) > 0 && Missing(host, each.first).any();
+    });
+  }
+  void Report(const Host& host, const std::string& what) {
+    world_.Violation(host.name() + " " + what);
+  }
+
+  void ReadThroughGateway(Host& owner, ShardId id) {
+    const gateway::Admission admission = owner.Admit(id);
+    std::optional<Instant>& held_since = hosts_[&owner].held_since;
+    if (IsLeaderSettled()) held_since.reset();
+    if (admission == gateway::Admission::kServe) return CheckRead(owner, id, "another node");
+    world_.trace().Add(admission == gateway::Admission::kHold ? "hold" : "refuse",
+                       {owner.id.value(), id.value()});
+    if (Missing(owner, id).any()) ++counts_["a gateway kept a stale copy back"];
+    if (!IsHealthy(owner)) return;
+    if (admission != gateway::Admission::kHold)
+      return Report(owner, "is healthy, but refuses reads");
+    const Instant since = held_since.value_or(now());
+    held_since = since;
+    if (IsLeaderSettled() || now() - since > gateway::kVerdictWaitMax) {
+      Report(owner, "is healthy, but holds reads");
+    }
+  }
+
+  void CheckRead(const Host& owner, ShardId id, const std::string& reader) {
+    if (Missing(owner, id).none()) return;
+    const char* limit = FindLimit(owner, id);
+    if (limit == nullptr) return Report(owner, "serves a stale copy to " + reader);
+    ++counts_[std::string("limit: ") + limit];
+  }
+
+  /// Returns the stated limit that covers a read of this stale copy, or null.
+  [[nodiscard]] const char* FindLimit(const Host& owner, ShardId id) {
+    const auto is_healthy = [this](const Host* host) { return IsHealthy(*host); };
+    if (std::ranges::none_of(cluster_.shards.at(id).owners, is_healthy)) {
+      return "every owner has been away";
+    }
+    if (hosts_[&owner].can_go_unnoticed) return "a short absence";
+    if (!IsLeaderSettled()) return "a change of leader";
+    Points unexplained = Missing(owner, id);
+    for (const Host& sender : cluster_.hosts) {
+      const auto queue = sender.queues.find({owner.id, id});
+      if (queue != sender.queues.end() && !IsHealthy(sender)) unexplained &= ~queue->second.points;
+    }
+    return unexplained.none() ? "the sender has been away" : nullptr;
+  }
+
+  SimWorld& world_;
+  SimCluster& cluster_;
+  Counts& counts_;
+  std::map<const Host*, History> hosts_;
+  Instant leaderless_at_ = Instant::min();
+};
+
+}  // namespace almanac::testing::sim::absences

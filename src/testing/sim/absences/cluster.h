@@ -1,0 +1,242 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Three servers and some hosts under writes. The servers share one store, so an election is only a
+// time without a leader. Handoff, disk markers and refills are modelled.
+//
+// Layer: testing/sim. Use it from a thread of a FiberScheduler.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "model/conditions/evidence.h"
+#include "server/fitness/readiness.h"
+#include "testing/sim/absences/server.h"
+#include "testing/single_node_consensus.h"
+
+namespace almanac::testing::sim::absences {
+
+struct SimShard {
+  std::vector<Host*> owners;
+  Points acknowledged;
+};
+
+class SimCluster {
+ public:
+  explicit SimCluster(SimWorld& world) : world_(world), http_(world) {
+    Bootstrap();
+    for (Endpoint server = 1; server <= kServers; ++server) StartServer(server);
+    Elect(1);
+    Every(milliseconds(250), [this] {
+      for (const auto& [number, server] : running_) server->Tick();
+    });
+    Every(milliseconds(250), [this] { MarkDisks(); });
+    Every(milliseconds(500), [this] { Write(); });
+    Every(seconds(4), [this] { Refill(); });
+  }
+  ~SimCluster() {
+    is_over_ = true;
+    threads_.clear();
+    for (Host& host : hosts) host.EndGateway();
+    while (!running_.empty()) EndServer(running_.begin()->first);
+    for (Server& server : servers_) server.Stop();
+    Sleep(seconds(10));  // Queued events refer to this object.
+  }
+  SimCluster(const SimCluster&) = delete;
+  SimCluster& operator=(const SimCluster&) = delete;
+
+  std::deque<Host> hosts;
+  std::map<ShardId, SimShard> shards;
+
+  [[nodiscard]] Endpoint leader() const { return leader_; }
+  void Sleep(Duration time) const { SleepFor(world_.clock(), time); }
+
+  /// The answer of GET /data-ready.
+  [[nodiscard]] server::fitness::Readiness ReadinessOf(const Host& host) const {
+    if (leader_ == 0) return {};
+    const server::Census& census = running_.at(leader_)->census();
+    return server::fitness::ReadinessNow(
+        census, {*census.report(), *metadata(), world_.clock().WallNow()}, host.id);
+  }
+
+  Host& StartHost() {
+    Host& host = hosts.emplace_back(world_, http_, kServers + hosts.size() + 1);
+    host.StartGateway();
+    host.StartNode();
+    Every(Between(world_.random(), seconds(1), seconds(4)), [this, &host] { HandOff(host); });
+    Every(seconds(5), [this, &host] {
+      server::Announcement announcement;
+      announcement.tcp_address = host.tcp();
+      if (TakesWrites(host)) CHECK(announcements_.Hear(announcement).has_value());
+    });
+    return host;
+  }
+
+  void AddData(Host& host) {
+    while (leader_ == 0) Sleep(milliseconds(100));
+    host.Attach();
+    if (host.id == NodeId()) {
+      Commit(model::CreateDataNode{host.http(), host.tcp()});
+      host.id = metadata()->public_state().data_nodes->nodes.back().id;
+    }
+  }
+
+  /// Creates a shard in a database of its own.
+  void AddShard(const std::vector<Host*>& owners) {
+    while (leader_ == 0) Sleep(milliseconds(100));
+    const ShardId id = metadata()->public_state().max_shard_id.Next();
+    const std::string name = "db" + std::to_string(id.value());
+    Commit(model::CreateDatabase{name, model::RetentionPolicySpec{"rp", 0, 0, 100}});
+    Commit(model::CreateShardGroup{name, "rp", 0});
+    for (const Host& host : hosts) {
+      if (host.id == NodeId() || std::ranges::count(owners, &host) > 0) continue;
+      Commit(model::RemoveShardOwner{id, host.id});
+    }
+    shards[id].owners = owners;
+  }
+
+  void Depose() {
+    leader_ = 0;
+    consensus_->LoseLeadership();
+  }
+  void Elect(Endpoint server) {
+    leader_ = server;
+    consensus_->BecomeLeader();
+  }
+  void EndServer(Endpoint number) {
+    http_.Close(ServerAddress(number));
+    running_.erase(number);
+  }
+  void StartServer(Endpoint number) {
+    using enum server::CensusRole;
+    Server* server = running_[number] =
+        &servers_.emplace_back(world_.clock(), store_, announcements_, hosts, [this, number] {
+          return leader_ == 0 ? kOutdated : leader_ == number ? kLeader : kFollower;
+        });
+    http_.Place(ServerAddress(number), number);
+    http_.Listen(ServerAddress(number), {number, std::make_shared<SimLoop>(world_.queue()),
+                                         std::bind_front(&Server::Handle, server), nullptr});
+  }
+
+ private:
+  static bool TakesWrites(const Host& host) { return host.answers() && host.is_attached(); }
+
+  [[nodiscard]] std::shared_ptr<const model::Cluster> metadata() const {
+    return store_.view()->cluster;
+  }
+  [[nodiscard]] Host& HostOf(NodeId id) { return *std::ranges::find(hosts, id, &Host::id); }
+
+  void Bootstrap() {
+    std::string bytes;
+    const auto first =
+        model::BootstrapCluster({1}, ServerAddress(1), "meta1:8089", model::kSupportedLevel);
+    const Status captured = store_.Capture(first)->WriteTo([&](std::string_view chunk) {
+      bytes += chunk;
+      return Status();
+    });
+    std::string_view rest = bytes;
+    const auto source = [&]() -> Result<std::string_view> { return std::exchange(rest, {}); };
+    CHECK(captured && store_.RestoreSnapshot(LogIndex(1), Term(1), source));
+    consensus_ = std::make_shared<SingleNodeConsensus>(RaftId(1), store_);
+    store_.Attach(consensus_);
+  }
+
+  void Commit(const model::Command& command) {
+    store_.ExecuteOwn(
+        command, [](const Result<store::Executed>& done) { CHECK(done && done->outcome.ok()); });
+    consensus_->Run();
+  }
+
+  void Every(Duration period, Task task) {
+    threads_.emplace_back("periodic", [this, period, task = std::move(task)] {
+      for (Sleep(Between(world_.random(), {}, period)); !is_over_; Sleep(period)) task();
+    });
+  }
+
+  /// A write with consistency `one`. As on a real node, it does not overtake queued points.
+  void Write() {
+    if (shards.empty()) return;
+    Host& sender = hosts[world_.random().Below(hosts.size())];
+    if (!TakesWrites(sender) || !ReadinessOf(sender).gets_clients()) return;
+    for (auto& [id, shard] : shards) {
+      for (Host* owner : shard.owners) {
+        const std::pair key(owner->id, id);
+        if (TakesWrites(*owner) &&
+            !(sender.queues.contains(key) && sender.queues[key].points.any())) {
+          owner->copies[id].set(round_);
+          shard.acknowledged.set(round_);
+          continue;
+        }
+        Handoff& queue = sender.queues[key];
+        queue.points.set(round_);
+        queue.counters.bytes_written += kPointBytes;
+        queue.counters.disk_bytes += kPointBytes + datanode::kQueueFrameBytes;
+      }
+    }
+    ++round_;
+  }
+
+  void HandOff(Host& sender) {
+    if (!TakesWrites(sender)) return;
+    std::erase_if(sender.queues, [](const auto& each) { return each.second.points.none(); });
+    for (auto& [key, queue] : sender.queues) {
+      Host& target = HostOf(key.first);
+      ++(TakesWrites(target) ? queue.counters.succeeded : queue.counters.failed);
+      if (!TakesWrites(target)) continue;
+      queue.counters.bytes_read += queue.points.count() * kPointBytes;
+      target.copies[key.second] |= std::exchange(queue.points, {});
+    }
+  }
+
+  void MarkDisks() {
+    if (leader_ == 0) return;
+    server::Census& census = running_.at(leader_)->census();
+    const auto report = census.report();
+    for (const server::DataNodeReport& node : report->nodes) {
+      Host& host = HostOf(node.node.id);
+      if (host.marker != 0 || !host.answers() || !node.is_listed() ||
+          census.HasRestartedSince(node))
+        continue;
+      const std::uint64_t recorded = server::RecordedEpoch(*metadata(), host.id);
+      if (recorded != 0 && !server::HasUnrecordedDisk(*metadata(), node)) continue;
+      host.marker = server::NextEpoch(recorded, world_.random().Next());
+      Commit(model::RecordDisk{host.id, recorded, host.marker,
+                               recorded == 0 ? model::DiskKind::kSame : model::DiskKind::kNew});
+      if (recorded != 0) return static_cast<void>(census.Refresh());
+    }
+  }
+
+  void Refill() {
+    for (const auto& [id, shard] : shards) {
+      for (Host* owner : shard.owners) {
+        if (leader_ == 0 || !TakesWrites(*owner)) continue;
+        if (!model::DisksOf(*metadata()).IsDisplaced(id, owner->id)) continue;
+        owner->copies[id] = shard.acknowledged;
+        Commit(model::SettleCopies{.job = {.disks_as_of = model::DisksAsOf(*metadata())},
+                                   .sound = {{id, owner->id}}});
+      }
+    }
+  }
+
+  SimWorld& world_;
+  SimHttp http_;
+  store::Store store_{{}, world_.clock(), world_.random()};
+  std::shared_ptr<SingleNodeConsensus> consensus_;
+  server::AnnouncementTable announcements_{"", seconds(30), world_.clock(),
+                                           [] { return server::AnnouncementTable::Addresses(); }};
+  std::list<Server> servers_;
+  std::map<Endpoint, Server*> running_;
+  Endpoint leader_ = 0;  ///< 0 during an election.
+  std::size_t round_ = 0;
+  bool is_over_ = false;
+  std::list<Thread> threads_;
+};
+
+}  // namespace almanac::testing::sim::absences

@@ -1,0 +1,137 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The faults that the simulation of absences can cause, while a client checks the answers.
+//
+// Layer: testing/sim. Use it from a thread of a FiberScheduler.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+
+#include "testing/sim/absences/client.h"
+
+namespace almanac::testing::sim::absences {
+
+enum class Absence : std::uint8_t {
+  kRestart,
+  kGatewayRestart,
+  kPause,
+  kNoNetwork,
+  kPowerCut,
+  kEmptyDisk,    ///< The node restarts without its shards.
+  kReinstalled,  ///< The host loses power, and all its files.
+};
+inline constexpr std::array kAbsenceNames = {
+    "restart", "gateway restart", "pause", "no network", "power cut", "empty disk", "reinstalled"};
+
+/// Each method returns when its fault is over.
+class Scenario {
+ public:
+  Scenario(SimWorld& world, Counts& counts)
+      : world_(world), counts_(counts), cluster_(world), client_(world, cluster_, counts) {}
+  ~Scenario() { is_over_ = true; }
+  Scenario(const Scenario&) = delete;
+  Scenario& operator=(const Scenario&) = delete;
+
+  [[nodiscard]] Host& host(std::size_t number) {
+    return cluster_.hosts[number % cluster_.hosts.size()];
+  }
+  void Wait(Duration time) const { cluster_.Sleep(time); }
+
+  /// Adds hosts. Each shares a new shard with the host before it.
+  void Join(std::size_t count) {
+    Note("join");
+    const std::size_t first = cluster_.hosts.size();
+    for (std::size_t i = 0; i < count; ++i) cluster_.StartHost();
+    Wait(gateway::kVerdictWaitMax);
+    for (std::size_t i = first; i < first + count; ++i) cluster_.AddData(host(i));
+    for (std::size_t i = first; i < first + count; ++i) {
+      cluster_.AddShard({&host(i), &host(i + first + count - 1)});
+    }
+  }
+
+  void TakeAway(Host& host, Absence absence, Duration time) {
+    using enum Absence;
+    Note(kAbsenceNames.at(static_cast<std::size_t>(absence)), &host);
+    const bool loses_power = absence == kPowerCut || absence == kReinstalled;
+    const bool keeps_connections = absence == kPause || absence == kNoNetwork;
+    const bool ends_gateway = loses_power || absence == kGatewayRestart;
+    const bool ends_node = !keeps_connections && absence != kGatewayRestart;
+    client_.NoteFault(host, keeps_connections && time < kUnnoticedAbsence);
+    host.SetPaused(absence == kPause);
+    host.SetCut(loses_power || absence == kNoNetwork);
+    if (ends_gateway) host.EndGateway();
+    if (ends_node) host.EndNode();
+    if (absence >= kEmptyDisk) {
+      host.copies.clear();
+      host.marker = 0;
+    }
+    if (absence == kReinstalled) host.Detach();
+    Wait(time);
+    host.SetPaused(false);
+    host.SetCut(false);
+    if (ends_gateway) host.StartGateway();
+    if (ends_node) host.StartNode();
+    Note("return", &host);
+    if (absence == kReinstalled) {
+      Wait(seconds(10));
+      cluster_.AddData(host);
+    }
+    client_.NoteReturn(host);
+  }
+
+  void ChangeLeader(Duration election, bool crashes) {
+    Note(crashes ? "leader crash" : "leader change");
+    const Endpoint old = cluster_.leader();
+    cluster_.Depose();
+    if (crashes) cluster_.EndServer(old);
+    Wait(election);
+    client_.Check();
+    cluster_.Elect((old + world_.random().Below(2)) % kServers + 1);
+    Note("election");
+    if (crashes) cluster_.StartServer(old);
+  }
+
+  /// One absence, and in half of the cases a second event at any moment of it or of the recovery.
+  void RunRandomEpisode() {
+    Random& random = world_.random();
+    const auto some_time = [&] {
+      return Between(random, milliseconds(300), seconds(random.Chance(0.5) ? 4 : 35));
+    };
+    const auto some_absence = [&] {
+      return static_cast<Absence>(random.Below(kAbsenceNames.size()));
+    };
+    const std::size_t victim = random.Below(cluster_.hosts.size());
+    const Duration time = some_time();
+    const Thread second("second", [&] {
+      Wait(Between(random, {}, time + seconds(5)));
+      const std::uint64_t kind = random.Below(8);
+      const Duration its_time = some_time();
+      Host& other = host(victim + 1 + random.Below(cluster_.hosts.size() - 1));
+      if (kind < 2) ChangeLeader(its_time, kind == 0);
+      if (kind == 2) TakeAway(other, some_absence(), its_time);
+      if (kind == 3) Join(1);
+    });
+    TakeAway(host(victim), some_absence(), time);
+  }
+
+ private:
+  void Note(const std::string& event, const Host* host = nullptr) {
+    ++counts_[event];
+    world_.trace().Add(host == nullptr ? event : host->name() + ": " + event, {});
+  }
+
+  SimWorld& world_;
+  Counts& counts_;
+  SimCluster cluster_;
+  Client client_;
+  bool is_over_ = false;
+  Thread reader_{"client", [this] {
+                   for (; !is_over_; Wait(Between(world_.random(), {}, milliseconds(300))))
+                     client_.Check();
+                 }};
+};
+
+}  // namespace almanac::testing::sim::absences
