@@ -25,12 +25,6 @@ std::optional<Duration> ClockOffsetOf(const datanode::NodeStatistics& statistics
   return Duration(ClampedSum(theirs, -ours));
 }
 
-/// Also checks the counters: leaving a cluster resets them, but not the node's start time.
-bool HasRestarted(const datanode::NodeStatistics& before, const datanode::NodeStatistics& now) {
-  return StartOf(before) != StartOf(now) || now.points_offered < before.points_offered ||
-         now.queries < before.queries;
-}
-
 /// Omits the shards that have stored no points.
 std::map<ShardId, std::uint64_t> PointsStoredBetween(const datanode::NodeStatistics& before,
                                                      const datanode::NodeStatistics& now) {
@@ -50,7 +44,7 @@ void ActivityWatch::WatchedNode::Count(const CallTiming& timing, NodeActivity* n
                                        SuspectShards* missed) {
   const datanode::NodeStatistics none;
   const datanode::NodeStatistics& now = next->statistics;
-  const bool has_restarted = activity && HasRestarted(activity->statistics, now);
+  const bool has_restarted = activity && timing.has_new_counters;
   const bool has_baseline = activity && timing.asked_at - activity->asked_at <= kBaselineLife;
   if (activity) next->restarted_at = has_restarted ? timing.asked_at : activity->restarted_at;
   if (has_restarted) queues.NoteRestart();
@@ -119,15 +113,15 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
   // A follower reads no statistics, but it does see the nodes return. A node opens its handoff
   // queues before it responds to a ping, so they have been open at least since then.
   const DataNodeReport* seen = report.Find(node);
-  if (!watched.activity && seen != nullptr && seen->returned_at < report.leads_since) {
-    next.restarted_at = seen->returned_at;
+  if (!watched.activity && seen != nullptr && seen->presence.returned_at < report.leads_since) {
+    next.restarted_at = seen->presence.returned_at;
   }
   // A hung node acknowledges a write once another owner has stored it. Its own part of the write
   // is in no queue, and is lost in the restart.
   // A leader that was elected during the hang has no earlier statistics.
   const bool has_restarted = watched.activity
-                                 ? HasRestarted(watched.activity->statistics, next.statistics)
-                                 : seen != nullptr && seen->returned_at >= watched.hung_at;
+                                 ? timing.has_new_counters
+                                 : seen != nullptr && seen->presence.returned_at >= watched.hung_at;
   SuspectShards& missed = missed_.Of(node);
   if (std::exchange(watched.hung_at, std::nullopt) && has_restarted) {
     for (const ShardId shard : HotShardsOf(report, node)) missed.Add(shard, timing.received);

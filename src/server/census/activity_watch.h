@@ -26,6 +26,7 @@ struct CallTiming {
   Instant asked_at;
   WallTime asked;
   WallTime received;
+  bool has_new_counters = false;  ///< As PresenceTracker::NoteStatistics() has returned.
 };
 
 /// Thread-compatible.

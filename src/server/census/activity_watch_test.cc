@@ -71,7 +71,8 @@ class ActivityWatchTest : public ::testing::Test {
     for (int i = 0; i < count; ++i) {
       now_ += 10s;
       step();
-      watch_.Observe(kWatched, node_, {now_, wall(), wall()}, report_);
+      watch_.Observe(kWatched, node_, {now_, wall(), wall(), tracker_.NoteStatistics(now_, node_)},
+                     report_);
     }
     watch_.Fill(&report_);
     return *report_.nodes[0].activity;
@@ -84,6 +85,7 @@ class ActivityWatchTest : public ::testing::Test {
     return After(count, step).stalled.contains(kTarget);
   }
 
+  PresenceTracker tracker_;
   ActivityWatch watch_;
   CensusReport report_;
   Instant now_ = Instant() + 1h;
@@ -250,7 +252,7 @@ TEST_F(ActivityWatchTest, ANewLeaderAwaitsNoAttemptThatWasDueUnderAnEarlierOne) 
   const auto untried_if_returned_before = [this](Duration time) {
     watch_ = ActivityWatch();
     report_.leads_since = now_;
-    report_.nodes[0].returned_at = now_ - time;
+    report_.nodes[0].presence.returned_at = now_ - time;
     return After(1).untried.size();
   };
   EXPECT_EQ(untried_if_returned_before(1s), 1U);
@@ -287,7 +289,7 @@ TEST_F(ActivityWatchTest, ALeaderThatWasElectedDuringAHangNoticesTheRestart) {
   report_.nodes[0].is_hung = true;
   watch_.Fill(&report_);
   report_.nodes[0].is_hung = false;
-  report_.nodes[0].returned_at = now_ + 1s;
+  report_.nodes[0].presence.returned_at = now_ + 1s;
   After(1);
   EXPECT_TRUE(report_.nodes[0].missed_writes.contains(kShard));
 }
@@ -321,7 +323,7 @@ TEST_F(ActivityWatchTest, ACopyThatIsCreatedAgainAfterARestartHasLostItsPoints) 
     }
     After(1);
     if (restarts) Restart();
-    report_.nodes[0].returned_at = now_;
+    report_.nodes[0].presence.returned_at = now_;
     shard() = after;
     After(1);
     return report_.nodes[0].missed_writes.contains(kShard);
@@ -344,7 +346,7 @@ TEST_F(ActivityWatchTest, AFirstAttemptThatHangsOnAFrozenTargetIsNoDelivery) {
   target().is_hung = true;
   EXPECT_EQ(After(5).pending.size(), 1U);
   target().is_hung = false;
-  target().returned_at = now_;
+  target().presence.returned_at = now_;
   EXPECT_EQ(After(1).pending.size(), 1U) << "the target has only just returned";
   EXPECT_TRUE(After(1).pending.empty());
 }
@@ -365,7 +367,7 @@ TEST_F(ActivityWatchTest, AnOutageOfTheTargetDoesNotCount) {
   target().state = DataNodeState::kDown;
   EXPECT_FALSE(IsStalledAfter(10, fail));
   target().state = DataNodeState::kUp;
-  target().returned_at = now_ + 5s;
+  target().presence.returned_at = now_ + 5s;
   EXPECT_FALSE(IsStalledAfter(2, fail));
   EXPECT_TRUE(IsStalledAfter(1, fail));
   EXPECT_FALSE(IsStalledAfter(1, [this] { node_.handoff.queues.clear(); }));

@@ -37,7 +37,7 @@ void AddShardsBehindFromFaults(const CensusReport& report, DataNodeReport& node)
 }  // namespace
 
 bool IsHeldForCatchUp(const DataNodeReport& node, Instant now) {
-  return node.is_catching_up && node.returned_at > now - kCatchUpMax;
+  return node.is_catching_up && node.presence.returned_at > now - kCatchUpMax;
 }
 
 void CatchUpWatch::TrackCatchUp(const CensusReport& report, Return& watched, DataNodeReport& node) {
@@ -84,7 +84,7 @@ void CatchUpWatch::Fill(CensusReport* report) {
   std::erase_if(returns_, [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
   for (DataNodeReport& node : report->nodes) {
     if (node.state == DataNodeState::kDown) continue;
-    if (const std::optional<Instant> at = node.returned_at) {
+    if (const std::optional<Instant> at = node.presence.returned_at) {
       Return& watched = returns_[node.node.id];
       if (watched.at != *at) {
         watched = {*at};

@@ -143,38 +143,38 @@ bool Census::FindEndedIncarnations() {
   bool is_any_new = false;
   const std::lock_guard lock(mutex_);
   for (const auto& [id, contact] : contacts_) {
-    if (contact->has_incarnation_ended || !HasIncarnationEnded(*contact)) continue;
-    contact->has_incarnation_ended = is_any_new = true;
+    if (contact->presence().has_left) continue;
+    contact->tracker = TrackerNow(*contact);
+    is_any_new = is_any_new || contact->presence().has_left;
   }
   return is_any_new;
 }
 
-bool Census::HasIncarnationEnded(const Contact& contact) const {
-  return contact.incarnation != datanode::Incarnation() &&
-         env_.nodes.IncarnationOf(contact.node.tcp_address) != contact.incarnation;
+PresenceTracker Census::TrackerNow(const Contact& contact) const {
+  PresenceTracker tracker = contact.tracker;
+  tracker.NoteLink(env_.nodes.IncarnationOf(contact.node.tcp_address));
+  return tracker;
 }
 
-bool Census::IsNewerProcess(const Contact& contact, const ShardListing* listing) const {
-  return listing != nullptr &&
-         (contact.returned_at > listing->asked_at || HasIncarnationEnded(contact));
+bool Census::IsStarting(const Contact& contact) const {
+  return contact.listing && TrackerNow(contact).presence().AbsenceSince(
+                                contact.listing->asked_at) >= Certainty::kSuspected;
 }
 
-bool Census::HasRestartedSince(const DataNodeReport& node) const {
+Certainty Census::AbsenceSince(const DataNodeReport& node,
+                               std::optional<std::uint64_t> gateway_start) const {
+  const bool is_marked = RecordedEpoch(*env_.store.view()->cluster, node.node.id) != 0;
   const std::lock_guard lock(mutex_);
   const auto found = contacts_.find(node.node.id);
-  return found == contacts_.end() || found->second->node.tcp_address != node.node.tcp_address ||
-         IsNewerProcess(*found->second, node.listing.get());
-}
-
-bool Census::MayHaveRestarted(const CensusReport& report, NodeId id) const {
-  const DataNodeReport* node = report.Find(id);
-  if (node == nullptr) return false;
-  const auto cluster = env_.store.view()->cluster;
-  const bool may_own_shards =
-      node->shard_count > 0 ||
-      cluster->public_state().max_shard_id != report.cluster->public_state().max_shard_id;
-  const bool is_new = !node->is_start_checked && RecordedEpoch(*cluster, id) == 0;
-  return (env_.watches_activity && is_new && may_own_shards) || HasRestartedSince(*node);
+  if (found == contacts_.end() || found->second->node.tcp_address != node.node.tcp_address) {
+    return node.listing ? Certainty::kSuspected : Certainty::kUnknown;
+  }
+  PresenceTracker tracker = TrackerNow(*found->second);
+  if (gateway_start) tracker.NoteGatewayRequest(*gateway_start);
+  Presence presence = node.listing ? tracker.presence() : Presence();
+  // The leader that has marked the disk has also checked the node. Without statistics, none can.
+  presence.is_checked = node.presence.is_checked || is_marked || !env_.watches_activity;
+  return presence.AbsenceSince(node.listing ? node.listing->asked_at : Instant::min());
 }
 
 void Census::NoteMembers(const std::vector<model::Node>& nodes) {
@@ -256,14 +256,13 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
     if (now - blocked >= kBusyAfter) out.state = DataNodeState::kBusy;
     out.is_hung = now - std::max(blocked, contact.uploaded_at.value_or(blocked)) >= kHungAfter;
     out.problem = out.is_hung ? "does not list its shards" : contact.listing_problem;
-    out.is_starting = !out.is_hung && IsNewerProcess(contact, contact.listing.get());
+    out.is_starting = !out.is_hung && IsStarting(contact);
     out.is_detached = contact.is_detached;
     contact.down_since.reset();
   }
-  out.incarnation = contact.incarnation;
-  out.start = contact.start;
-  out.gateway_start = contact.gateway_start;
-  out.is_start_checked = contact.is_start_checked;
+  out.presence = contact.presence();
+  out.incarnation = contact.tracker.link();
+  out.gateway_start = contact.tracker.gateway_start();
   out.certificate_expiry = env_.nodes.CertificateExpiry(node.tcp_address);
   // Only periodic reads would show that the certificate has been renewed.
   if (!leads_since_ || !env_.watches_activity) contact.http_certificate_expiry.reset();
@@ -273,7 +272,6 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
   }
   out.last_contact = contact.last_contact;
   out.down_since = contact.down_since;
-  out.returned_at = contact.returned_at;
   out.uploaded_at = contact.uploaded_at;
   out.listing = contact.listing;
   return out;

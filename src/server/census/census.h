@@ -80,13 +80,10 @@ class Census {
   [[nodiscard]] std::shared_ptr<const CensusReport> report() const;
   [[nodiscard]] bool watches_activity() const { return env_.watches_activity; }
 
-  /// Whether the node's process has ended since the listing in `node`. It looks at the connection
-  /// now, so it also knows what no report has yet. Never blocks.
-  [[nodiscard]] bool HasRestartedSince(const DataNodeReport& node) const;
-  /// Like HasRestartedSince(), but also true for a new node that may own shards and whose start
-  /// time is not checked yet. The census contacts a new node only after its first announcement, so
-  /// it can miss an early restart.
-  [[nodiscard]] bool MayHaveRestarted(const CensusReport& report, NodeId id) const;
+  /// Whether the node has been away since the listing in `node`. It looks at the link now, so it
+  /// also knows what no report has yet. Never blocks.
+  [[nodiscard]] Certainty AbsenceSince(const DataNodeReport& node,
+                                       std::optional<std::uint64_t> gateway_start = {}) const;
 
   // These three block, so call them on a worker. Simultaneous callers share their calls to the
   // nodes. kClosed after Stop().
@@ -127,8 +124,7 @@ class Census {
     bool is_unreadable = false;  ///< That read got no response.
     bool needs_listing = false;
     bool is_detached = false;
-    datanode::Incarnation incarnation;   ///< At the last ping that succeeded.
-    bool has_incarnation_ended = false;  ///< Until the next process has responded.
+    PresenceTracker tracker;
     /// Hashes of the shards that the node owns now, and that it owned at its last listing.
     std::uint64_t ownership = 0;
     std::uint64_t listed_ownership = 0;
@@ -136,16 +132,13 @@ class Census {
     std::string listing_problem;
     std::optional<WallTime> last_contact;
     std::optional<Instant> down_since;
-    std::optional<Instant> returned_at;
     std::optional<Instant> uploaded_at;
-    ProcessStart start;
-    std::optional<Instant> linked_at;  ///< Since then, this server notices every restart.
-    bool is_start_checked = false;
-    std::optional<std::uint64_t> gateway_start;
     std::optional<WallTime> http_certificate_expiry;
     std::shared_ptr<const ShardListing> listing;
     /// Statistics that no report has taken yet.
     std::vector<std::pair<datanode::NodeStatistics, CallTiming>> responses;
+
+    [[nodiscard]] const Presence& presence() const { return tracker.presence(); }
   };
   using ContactPtr = std::shared_ptr<Contact>;
   /// A change of these starts a round at once: the role, the number of data nodes, their last id.
@@ -164,9 +157,9 @@ class Census {
   /// Whether a node's process has ended since the last call.
   [[nodiscard]] bool FindEndedIncarnations();
   void NoteMembers(const std::vector<model::Node>& nodes);
-  /// These three need mutex_.
-  [[nodiscard]] bool HasIncarnationEnded(const Contact& contact) const;
-  [[nodiscard]] bool IsNewerProcess(const Contact& contact, const ShardListing* listing) const;
+  /// These three need mutex_. The first returns the tracker after a look at the link.
+  [[nodiscard]] PresenceTracker TrackerNow(const Contact& contact) const;
+  [[nodiscard]] bool IsStarting(const Contact& contact) const;
   [[nodiscard]] DataNodeReport Describe(const model::Node& node, bool is_receiving);
 
   // census_calls.cc
@@ -189,9 +182,6 @@ class Census {
   void Read(const ContactPtr& contact, Instant not_before);
   /// Notes that the node's TCP port has refused a connection at `time`. It may call the node.
   void NoteRefusal(Contact& contact, Instant time);
-  /// Updates `start` from the statistics, and notices a restart that no link has shown. Needs
-  /// mutex_.
-  void NoteStart(Contact& contact, const datanode::NodeStatistics& statistics) const;
   /// Returns the node's incarnation; 0 if it is not known to be a data node.
   [[nodiscard]] datanode::Incarnation Link(const Contact& contact);
   /// Releases `lock` during the call.

@@ -6,7 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "base/numbers.h"
 #include "server/announcements/secret_marks.h"
 #include "server/census/census.h"
 
@@ -62,6 +61,8 @@ void Census::UpdateContacts() {
         contact->node.http_address != node.http_address) {
       contact = std::make_shared<Contact>();
       contact->node = node;
+      const Instant since = members_since_.try_emplace(node.id, env_.clock.Now()).first->second;
+      contact->tracker = PresenceTracker(since, env_.watches_activity);
     }
     contact->ownership = ownership[node.id];
   }
@@ -140,13 +141,12 @@ void Census::List(Contact& contact, std::shared_ptr<ShardListing> listing,
 void Census::NoteRefusal(Contact& contact, Instant time) {
   std::unique_lock lock(mutex_);
   // The port also refuses if only the node's gateway has ended. No gateway serves the HTTP port.
-  if (contact.gateway_start) {
+  if (contact.tracker.gateway_start()) {
     lock.unlock();
     if (!env_.ping(contact.node.http_address).is_refused) return;
     lock.lock();
   }
-  contact.start.refused_at = time;
-  if (!env_.watches_activity) contact.start = {.after = time, .refused_at = time};
+  contact.tracker.NoteRefusal(time);
 }
 
 void Census::Ask(const ContactPtr& contact, Instant stale_before) {
@@ -155,11 +155,7 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   const auto [pinged, is_refused] = env_.ping(contact->node.tcp_address);
   if (is_refused) NoteRefusal(*contact, began);
   std::unique_lock lock(mutex_);
-  const bool has_new_start = pinged && pinged->gateway_start && contact->gateway_start &&
-                             pinged->gateway_start != contact->gateway_start;
-  // A node that was down may have come back with an empty disk.
-  const bool was_down = !contact->has_responded.value_or(true) || has_new_start;
-  const bool has_stale_link = pinged && was_down && !HasIncarnationEnded(*contact);
+  const bool has_stale_link = pinged && TrackerNow(*contact).NeedsNewLink(pinged->gateway_start);
   lock.unlock();
   if (has_stale_link) env_.nodes.Unlink(contact->node.tcp_address);
   const datanode::Incarnation incarnation = pinged ? Link(*contact) : datanode::Incarnation();
@@ -175,16 +171,15 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   contact->ping_problem = pinged ? "" : pinged.error().message;
   if (pinged) contact->last_contact = env_.clock.WallNow();
   contact->is_detached = pinged && pinged->is_detached;
-  if (pinged) contact->gateway_start = pinged->gateway_start;
-  bool has_restarted = false;
-  if (incarnation != datanode::Incarnation() && incarnation != contact->incarnation) {
-    has_restarted = std::exchange(contact->incarnation, incarnation) != datanode::Incarnation();
-    contact->has_incarnation_ended = false;
-    if (!has_restarted) contact->linked_at = listing->asked_at;
-    contact->needs_listing = true;  // The last listing may come from an earlier process.
+  const PresenceTracker before = contact->tracker;
+  if (pinged) {
+    contact->tracker.NoteAnswer(listing->asked_at, incarnation, pinged->gateway_start);
+  } else {
+    contact->tracker.NoteFailedPing();
   }
-  if (pinged && (was_down || has_restarted)) {
-    contact->returned_at = listing->asked_at;
+  // The last listing may come from an earlier process.
+  if (contact->tracker.link() != before.link()) contact->needs_listing = true;
+  if (contact->presence().returned_at != before.presence().returned_at) {
     contact->listing_problem.clear();
     contact->blocked_since = listing->asked_at;
   }
@@ -202,7 +197,7 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
 
 bool Census::HasAnyReturnedSinceRead(const Contact& contact) const {
   return env_.watches_activity && std::ranges::any_of(contacts_, [&](const auto& entry) {
-           return entry.second->returned_at > contact.read_at;
+           return entry.second->presence().returned_at > contact.read_at;
          });
 }
 
@@ -210,7 +205,7 @@ bool Census::IsActivityDue(const Contact& contact, Instant now) const {
   if (!env_.watches_activity) return false;
   const DataNodeReport* seen = report_->Find(contact.node.id);
   const auto is_held = [&](const DataNodeReport& node) { return IsHeldForCatchUp(node, now); };
-  if (contact.read_at <= contact.linked_at.value_or(Instant::min()) ||
+  if (contact.read_at == Instant::min() || contact.tracker.AwaitsCheck() ||
       std::ranges::any_of(report_->nodes, is_held)) {
     return true;
   }
@@ -264,31 +259,6 @@ bool Census::AskActivity(Instant not_before, Urgency urgency, Deadline deadline)
   return true;
 }
 
-void Census::NoteStart(Contact& contact, const datanode::NodeStatistics& statistics) const {
-  ProcessStart& start = contact.start;
-  const bool is_hidden = statistics.handoff.state == datanode::HandoffQueues::State::kHidden;
-  if (statistics.started && statistics.clock) {
-    const std::int64_t shown = std::max<std::int64_t>(StartOf(statistics), 1);
-    const Duration uptime(ClampedSum(statistics.clock->unix_nanos, -shown));
-    // Only the first reading counts, because a later step of the node's clock changes its uptime.
-    // The previous process was still running at `shown_at`.
-    if (shown != start.shown) {
-      start.after = std::max(contact.read_at - std::max(uptime, Duration()),
-                             start.shown_at.value_or(Instant::min()));
-    }
-    start.shown = shown;
-    start.shown_at = contact.read_at;
-  } else if (is_hidden || (start.shown == 0 && contact.returned_at > start.refused_at)) {
-    start = {.after = std::max(start.after, start.refused_at), .refused_at = start.refused_at};
-  }
-  const auto member = members_since_.find(contact.node.id);
-  if (!contact.returned_at && member != members_since_.end() && start.after > member->second) {
-    contact.returned_at = contact.read_at;
-    contact.needs_listing = true;
-  }
-  if (contact.linked_at && contact.read_at >= *contact.linked_at) contact.is_start_checked = true;
-}
-
 void Census::Read(const ContactPtr& contact, Instant not_before) {
   if (is_stopped_) return;
   const std::string& address = contact->node.tcp_address;
@@ -299,7 +269,7 @@ void Census::Read(const ContactPtr& contact, Instant not_before) {
   const auto read =
       env_.nodes.Read(address, std::max(not_before, earliest) - Duration(1), stop_.get_token());
   if (!read) return;
-  const CallTiming timing{read->asked_at, read->asked, read->received};
+  CallTiming timing{read->asked_at, read->asked, read->received};
   datanode::NodeStatistics statistics = *read->value;
   lock.lock();
   contact->reading_since.reset();
@@ -316,10 +286,12 @@ void Census::Read(const ContactPtr& contact, Instant not_before) {
   if (statistics.is_listed() || statistics.certificate_expiry) {
     contact->http_certificate_expiry = statistics.certificate_expiry;
   }
-  NoteStart(*contact, statistics);
+  const std::optional<Instant> returned_at = contact->presence().returned_at;
+  timing.has_new_counters = contact->tracker.NoteStatistics(timing.asked_at, statistics);
+  if (contact->presence().returned_at != returned_at) contact->needs_listing = true;
   // Do not report a failed read during an upload, which blocks it, or during an outage.
-  const bool is_excused = contact->uploaded_at > timing.asked_at ||
-                          contact->returned_at > timing.asked_at || contact->has_responded != true;
+  const bool is_excused = contact->uploaded_at > timing.asked_at || returned_at > timing.asked_at ||
+                          contact->has_responded != true;
   if (!contact->is_unreadable || !is_excused) {
     contact->responses.emplace_back(std::move(statistics), timing);
   }

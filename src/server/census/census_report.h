@@ -26,6 +26,7 @@
 #include "model/cluster.h"
 #include "server/census/activity.h"
 #include "server/census/disk_identity.h"
+#include "server/census/presence.h"
 #include "server/census/unowned_copies.h"
 #include "server/census/usage.h"
 
@@ -77,16 +78,6 @@ enum class DataNodeState {
   kDown,
 };
 
-/// What proves when a data node's process has started. A broken connection proves nothing.
-struct ProcessStart {
-  /// The process started after this time. That follows from its uptime or, if its statistics are
-  /// off or hidden, from `refused_at`.
-  std::optional<Instant> after{};
-  std::int64_t shown = 0;               ///< Its start time by its own clock, or 0.
-  std::optional<Instant> shown_at{};    ///< When the statistics last showed that time.
-  std::optional<Instant> refused_at{};  ///< When its TCP port last refused a connection.
-};
-
 struct DataNodeReport {
   model::Node node;
   DataNodeState state = DataNodeState::kUp;
@@ -97,10 +88,10 @@ struct DataNodeReport {
   std::map<std::string, std::string> labels;
   /// When the node last responded. Unset if it has not responded since this server started.
   std::optional<WallTime> last_contact;
-  std::optional<Instant> down_since;   ///< When this server first found it down; only if kDown.
-  std::optional<Instant> returned_at;  ///< When it last responded after an outage or a restart.
-  std::string problem;                 ///< Why it is down, or why its last listing failed.
-  std::size_t shard_count = 0;         ///< Live shards that it owns, without `_internal`.
+  std::optional<Instant> down_since;  ///< When this server first found it down; only if kDown.
+  Presence presence;
+  std::string problem;          ///< Why it is down, or why its last listing failed.
+  std::size_t shard_count = 0;  ///< Live shards that it owns, without `_internal`.
   /// The newest listing, which is kept while the node is down. Null before the first one.
   std::shared_ptr<const ShardListing> listing;
   /// The copies in `listing` that the node does not own.
@@ -132,10 +123,6 @@ struct DataNodeReport {
   /// On the leader: the shards of which it may lack writes (missed_writes.h), and when that was
   /// last seen. An entry ends when the replicas are found equal afterwards.
   std::map<ShardId, WallTime> missed_writes{};
-  ProcessStart start{};
-  /// The leader has checked whether the node has restarted since `add-data`. If it has,
-  /// `returned_at` is set.
-  bool is_start_checked = false;
   /// On the leader: the shards that have left `missed_writes`, but whose missed writes are still
   /// recorded in the replicated state.
   std::set<ShardId> recovered_writes{};

@@ -102,14 +102,14 @@ void MissedWrites::MarkVanishedCopies(const CensusReport& report, const DataNode
   if (!node.listing) return;
   const NodeId id = node.node.id;
   MarkedNode& known = nodes_[id];
-  if (std::exchange(known.returned_at, node.returned_at) != node.returned_at &&
+  if (std::exchange(known.returned_at, node.presence.returned_at) != node.presence.returned_at &&
       !known.before_return) {
     known.before_return = known.listing;
   }
   std::vector<ShardId> vanished;
   if (std::exchange(known.listing, node.listing) != node.listing) vanished = node.listing->lost;
   if (known.before_return && !node.is_starting && node.activity &&
-      node.activity->asked_at > node.returned_at) {
+      node.activity->asked_at > node.presence.returned_at) {
     for (const ListedCopy& copy : known.before_return->copies) {
       if (WasCreatedAgain(copy, node.activity->statistics)) vanished.push_back(copy.shard);
     }
@@ -139,7 +139,7 @@ void MissedWrites::ObserveSender(const CensusReport& report, NodeId sender,
       before != nullptr ? before->asked_at : report.leads_since - kUnreadBeforeElection;
   const auto was_away = [&](const DataNodeReport& node) {
     return node.node.id != sender && (node.state == DataNodeState::kDown || node.is_hung ||
-                                      node.is_starting || node.returned_at >= since);
+                                      node.is_starting || node.presence.returned_at >= since);
   };
   // Without an earlier count, the failures may be old, and then an earlier leader has seen them.
   const bool suspects_all = before != nullptr && std::ranges::none_of(report.nodes, was_away);

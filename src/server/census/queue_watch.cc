@@ -21,7 +21,8 @@ bool HasSkippedFirstAttempt(const NodeActivity& sender, const datanode::Deliveri
                             const DataNodeReport& target) {
   if (!sender.restarted_at || queue.succeeded + queue.failed > 0) return false;
   if (target.state == DataNodeState::kDown || target.is_hung) return false;
-  const Instant since = std::max(*sender.restarted_at, target.returned_at.value_or(Instant::min()));
+  const Instant since =
+      std::max(*sender.restarted_at, target.presence.returned_at.value_or(Instant::min()));
   return sender.asked_at - since >= kNextAttemptWithin;
 }
 
@@ -78,7 +79,7 @@ std::vector<std::pair<NodeId, ShardId>> QueueWatch::Observe(const CensusReport& 
     // The size of a queue includes delivered points, and a node never tries a queue without others.
     if (!queue.first_seen) queue.first_seen = is_first ? activity->restarted_at.value_or(now) : now;
     if (listed.succeeded + listed.failed == 0 && listed.disk_bytes > kQueueFrameBytes &&
-        now - std::max(*queue.first_seen, target->returned_at.value_or(Instant::min())) <
+        now - std::max(*queue.first_seen, target->presence.returned_at.value_or(Instant::min())) <
             kNextAttemptWithin) {
       activity->untried.insert(key);
     }
@@ -91,7 +92,7 @@ std::vector<std::pair<NodeId, ShardId>> QueueWatch::Observe(const CensusReport& 
     activity->pending.insert(key);
     if (target->state == DataNodeState::kDown) continue;
     const Instant since =
-        std::max(*queue.pending_since, target->returned_at.value_or(Instant::min()));
+        std::max(*queue.pending_since, target->presence.returned_at.value_or(Instant::min()));
     queue.is_stalled = queue.is_stalled || (is_holding && now - since >= kOverdueAfter);
     if (queue.is_stalled) ++activity->stalled[key.first];
     activity->is_suspect = true;

@@ -33,7 +33,7 @@ class CatchingUp : public ::testing::Test {
         cluster_, {DataNodeReport(), DataNodeReport()}, nullptr, std::max(read_at, returned_at_)};
     report.nodes[0].node.id = NodeId(1);
     report.nodes[1].node.id = NodeId(2);
-    report.nodes[1].returned_at = returned_at_;
+    report.nodes[1].presence.returned_at = returned_at_;
     report.nodes[1].activity = std::make_shared<const NodeActivity>(NodeActivity{own_read_at_});
     NodeActivity watched = activity;
     static_cast<void>(queues_.Observe(report, &watched));

@@ -62,28 +62,4 @@ Readiness ReadinessOf(const Judge& judge, NodeId asked) {
   return DecideReadiness(std::move(nodes), asked);
 }
 
-namespace {
-
-/// Whether a node is kept from clients because it may have restarted. Without a sign of a restart,
-/// that needs a checked node to take them. Otherwise a new cluster's first write would bar every
-/// node.
-bool CountsAsRestarted(const Census& census, const fitness::Evidence& evidence, NodeId id) {
-  const CensusReport& report = evidence.census;
-  const DataNodeReport* node = report.Find(id);
-  if (node == nullptr || !census.MayHaveRestarted(report, id)) return false;
-  if (node->listing && census.HasRestartedSince(*node)) return true;
-  const fitness::Judge judge(evidence);
-  return std::ranges::any_of(report.nodes, [&](const DataNodeReport& other) {
-    return (other.is_start_checked || RecordedEpoch(evidence.cluster, other.node.id) != 0) &&
-           !census.HasRestartedSince(other) && ReadinessOf(judge, other.node.id).gets_clients();
-  });
-}
-
-}  // namespace
-
-Readiness ReadinessNow(const Census& census, Evidence evidence, NodeId asked) {
-  if (CountsAsRestarted(census, evidence, asked)) evidence.restarted = asked;
-  return ReadinessOf(Judge(evidence), asked);
-}
-
 }  // namespace almanac::server::fitness

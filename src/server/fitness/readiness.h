@@ -12,7 +12,6 @@
 #include <string_view>
 #include <vector>
 
-#include "server/census/census.h"
 #include "server/fitness/judge.h"
 
 namespace almanac::server::fitness {
@@ -43,6 +42,5 @@ struct ReadinessFacts {
 /// `nodes` are all data nodes of the cluster. `asked` need not be one of them.
 [[nodiscard]] Readiness DecideReadiness(std::vector<ReadinessFacts> nodes, NodeId asked);
 [[nodiscard]] Readiness ReadinessOf(const Judge& judge, NodeId asked);
-[[nodiscard]] Readiness ReadinessNow(const Census& census, Evidence evidence, NodeId asked);
 
 }  // namespace almanac::server::fitness

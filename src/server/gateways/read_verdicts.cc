@@ -49,23 +49,23 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
 }
 
 bool MayHaveUnseenHandoff(const CensusReport& report, const DataNodeReport& node) {
-  return node.returned_at > report.taken_at - kCatchUpMax &&
+  return node.presence.returned_at > report.taken_at - kCatchUpMax &&
          std::ranges::any_of(report.nodes, [&](const DataNodeReport& sender) {
            const bool has_failed =
                sender.is_hung || (!sender.activity_problem.empty() && !sender.hides_statistics);
            return has_failed && sender.state != DataNodeState::kDown &&
                   sender.node.id != node.node.id &&
-                  (!sender.activity || sender.activity->asked_at < node.returned_at);
+                  (!sender.activity || sender.activity->asked_at < node.presence.returned_at);
          });
 }
 
 bool IsCatchUpUnknown(const CensusReport& report, const DataNodeReport& node) {
-  const bool has_just_returned =
-      node.returned_at > report.taken_at - kCatchUpMax && node.returned_at < report.leads_since;
+  const bool has_just_returned = node.presence.returned_at > report.taken_at - kCatchUpMax &&
+                                 node.presence.returned_at < report.leads_since;
   return has_just_returned && node.state != DataNodeState::kDown &&
          std::ranges::any_of(report.nodes, [&](const DataNodeReport& sender) {
            return sender.state == DataNodeState::kUp && sender.activity_problem.empty() &&
-                  (!sender.activity || sender.activity->asked_at < node.returned_at);
+                  (!sender.activity || sender.activity->asked_at < node.presence.returned_at);
          });
 }
 

@@ -51,15 +51,14 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report,
   for (const DataNodeReport& node : report.nodes) {
     const NodeId id = node.node.id;
     // After a power cut, the gateway can know of a new start before any connection has broken.
-    const bool has_new_start =
-        node.gateway_start && starts.contains(id) && node.gateway_start != starts.at(id);
+    const Certainty absence = census_.AbsenceSince(
+        node, starts.contains(id) ? std::optional(starts.at(id)) : std::nullopt);
     const fitness::Conditions conditions = judge.OfNode(id);
     if (!IsFit(conditions, fitness::Purpose::kRead)) unfit.insert(id);
     if (MayHaveUnseenHandoff(report, node)) unchecked.insert(id);
-    if (!has_new_start && !census_.MayHaveRestarted(report, id)) continue;
+    if (absence == Certainty::kRuledOut) continue;
     unfit.insert(id);
-    const bool is_certain = has_new_start || (node.listing && census_.HasRestartedSince(node));
-    (is_certain ? restarted : unchecked).insert(id);
+    (absence == Certainty::kUnknown ? unchecked : restarted).insert(id);
     // Such a restart changes the verdicts, but not their inputs before the next report.
     if (IsBarredOnlyBy(conditions, fitness::Purpose::kRead, fitness::Condition::kCatchingUp)) {
       can_reuse = false;

@@ -198,7 +198,8 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   // Do not also report as silent a node that is down, or has only just returned.
   HealthFacts health = facts.health;
   for (const DataNodeReport& node : census.nodes) {
-    if (node.state == DataNodeState::kDown || node.returned_at > facts.instant - kAnnouncingTime) {
+    if (node.state == DataNodeState::kDown ||
+        node.presence.returned_at > facts.instant - kAnnouncingTime) {
       std::erase(health.silent_nodes, node.node.http_address);
     }
   }

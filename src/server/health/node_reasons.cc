@@ -253,7 +253,7 @@ void AddWrites(const CensusReport& census, const DataNodeReport& node, NodeReaso
       fault.cause >= WriteFailure::kTimeout &&
       std::ranges::any_of(census.nodes, [&](const DataNodeReport& other) {
         return other.state == DataNodeState::kDown || other.is_hung ||
-               other.returned_at > node.activity->asked_at - fault.span;
+               other.presence.returned_at > node.activity->asked_at - fault.span;
       });
   if (is_another_at_fault) return;
   const auto [cause, advice] = ExplainWriteFailure(fault.cause);

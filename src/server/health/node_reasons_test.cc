@@ -130,9 +130,9 @@ TEST_F(NodeReasonsTest, TheAdviceForASilentNodeNamesTheWaitForAVanishedServer) {
 
 TEST_F(NodeReasonsTest, ANodeThatHasJustReturnedIsNotSilentYet) {
   facts_.health.silent_nodes = {"a:8086"};
-  node_.returned_at = facts_.instant - 5s;
+  node_.presence.returned_at = facts_.instant - 5s;
   EXPECT_EQ(CodesNow(), Codes{});
-  node_.returned_at = facts_.instant - 1min;
+  node_.presence.returned_at = facts_.instant - 1min;
   EXPECT_EQ(CodesNow(), Codes{"silent-nodes"});
 }
 

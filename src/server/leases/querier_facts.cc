@@ -131,8 +131,7 @@ QuerierFacts GatherQuerierFacts(const fitness::Judge& judge) {
     facts.nodes[id] = {
         QuerierStateOf(conditions, resamples),
         conditions.Has(fitness::Condition::kMaintenance),
-        node.returned_at,
-        node.start,
+        node.presence,
         conditions.Has(fitness::Condition::kDraining),
         may_run && LacksSources(judge, facts.queries, *former),
         Duration(judge.census().TimeOn(id, judge.now()).unix_nanos - judge.now().unix_nanos),
@@ -140,7 +139,7 @@ QuerierFacts GatherQuerierFacts(const fitness::Judge& judge) {
   }
   if (lease != nullptr && model::WasRemoved(cluster.public_state(), lease->owner)) {
     facts.nodes[lease->owner] = {.state = QuerierState::kDown,
-                                 .start = {.refused_at = Instant::max()}};
+                                 .presence = {.start = {.refused_at = Instant::max()}}};
   }
   AddRecentOwners(judge, &facts);
   return facts;

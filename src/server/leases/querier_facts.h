@@ -32,8 +32,7 @@ enum class QuerierState : std::uint8_t {
 struct QuerierNode {
   QuerierState state = QuerierState::kSound;
   bool is_in_maintenance = false;
-  std::optional<Instant> returned_at{};  ///< When it came back from its last restart or outage.
-  ProcessStart start{};
+  Presence presence{};
   bool is_draining = false;
   /// It is a former holder, and would now recompute results from a copy that lacks points.
   bool lacks_sources = false;

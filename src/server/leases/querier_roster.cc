@@ -66,7 +66,7 @@ std::optional<model::QueryRunner> QuerierRoster::NoteGrant(const QuerierSituatio
                                                            NodeId node) {
   const std::int64_t now = at.wall_now.unix_nanos;
   const model::QueryRunner next{node, LastRunOf(at, node), ClampedSum(now, at.lease.duration),
-                                at.facts.Of(node).start.shown};
+                                at.facts.Of(node).presence.start.shown};
   const model::QueryRunner* record = RecordOf(at, node);
   const bool is_covered = record != nullptr && !record->is_unsafe &&
                           record->granted_until <= next.granted_until &&
@@ -81,12 +81,10 @@ std::optional<model::QueryRunner> QuerierRoster::NoteGrant(const QuerierSituatio
 const model::QueryRunner* QuerierRoster::RecordOf(const QuerierSituation& at, NodeId node) const {
   const model::QueryRunner* record = at.lease.FindRunner(node);
   if (record == nullptr) return nullptr;
-  const ProcessStart start = at.facts.Of(node).start;
-  // The start time of a process never changes, whereas a step of a clock can move `start.after`.
-  if (start.shown != 0 && start.shown == record->started) return record;
   const Instant granted_by =
       Of(node).granted_at.value_or(std::min(leads_since_, at.InstantOf(record->granted_until)));
-  return start.after > granted_by ? nullptr : record;
+  const Certainty restart = at.facts.Of(node).presence.RestartSince(granted_by, record->started);
+  return restart == Certainty::kProved ? nullptr : record;
 }
 
 std::optional<model::QueryRunner> QuerierRoster::FinalRecordOf(const QuerierSituation& at,
@@ -101,14 +99,16 @@ std::optional<WallTime> QuerierRoster::RememberedRun(const QuerierSituation& at,
                                                      NodeId node) const {
   if (RecordOf(at, node) != nullptr) return WallTime{LastRunOf(at, node)};
   const Requests its = Of(node);
-  if (at.facts.keeps_records || its.granted_at <= at.facts.Of(node).start.after)
+  if (at.facts.keeps_records || !its.granted_at ||
+      at.facts.Of(node).presence.RestartSince(*its.granted_at) == Certainty::kProved) {
     return std::nullopt;
+  }
   return its.granted_wall;
 }
 
 std::optional<Instant> QuerierRoster::LastRequest(const QuerierSituation& at, NodeId node) const {
   const std::optional<Instant> asked_at = Of(node).asked_at;
-  return asked_at >= at.facts.Of(node).returned_at ? asked_at : std::nullopt;
+  return asked_at >= at.facts.Of(node).presence.returned_at ? asked_at : std::nullopt;
 }
 
 bool QuerierRoster::IsExpected(const QuerierSituation& at, NodeId node, Duration patience) const {
@@ -119,7 +119,7 @@ bool QuerierRoster::IsExpected(const QuerierSituation& at, NodeId node, Duration
   }
   const Instant since =
       std::max(its.expected_since.value_or(nodes_.empty() ? leads_since_ : at.now),
-               at.facts.Of(node).returned_at.value_or(Instant::min()));
+               at.facts.Of(node).presence.returned_at.value_or(Instant::min()));
   const Duration due = 2 * pace.value_or(Duration(at.lease.duration / 2)) + kLeaseRequestSlack;
   return at.now - since <= std::max(patience, due);
 }

@@ -113,7 +113,7 @@ bool QuerierRule::IsBetweenRuns(const QuerierSituation& at, NodeId node) const {
 
 bool QuerierRule::IsHolderGone(const QuerierSituation& at) const {
   const QuerierNode holder = at.facts.Of(at.lease.owner);
-  const bool has_ended = std::max(holder.start.refused_at, holder.start.after) > HolderActiveAt(at);
+  const bool has_ended = holder.presence.HasEndedSince(HolderActiveAt(at));
   return (has_ended && IsDownOrReturning(holder)) || IsUnsafe(at, at.lease.owner);
 }
 
@@ -121,7 +121,7 @@ bool QuerierRule::IsHolderAwaited(const QuerierSituation& at) const {
   const NodeId id = at.lease.owner;
   const QuerierNode holder = at.facts.Of(id);
   if (!at.facts.nodes.contains(id) || holder.is_absent() ||
-      holder.start.after > HolderActiveAt(at)) {
+      holder.presence.RestartSince(HolderActiveAt(at)) == Certainty::kProved) {
     return false;
   }
   return TimeSinceExpiry(at) < kLongRunMax &&
@@ -132,13 +132,10 @@ bool QuerierRule::IsVacant(const QuerierSituation& at) const {
   return IsHolderGone(at) || (!at.is_held() && !IsHolderAwaited(at));
 }
 
-// Without a start time, every outage may have been a restart.
 bool QuerierRule::MayHolderHaveRestarted(const QuerierSituation& at) const {
-  const QuerierNode holder = at.facts.Of(at.lease.owner);
-  if (holder.start.after > HolderActiveAt(at)) return true;
-  if (holder.start.shown_at > holder.returned_at) return false;
-  return holder.returned_at > HolderActiveAt(at) ||
-         (TimeSinceExpiry(at) >= Duration() && !handover_ && !roster_.WasGranted(at.lease.owner));
+  const Certainty restart = at.facts.Of(at.lease.owner).presence.RestartSince(HolderActiveAt(at));
+  if (restart != Certainty::kUnknown) return restart >= Certainty::kSuspected;
+  return TimeSinceExpiry(at) >= Duration() && !handover_ && !roster_.WasGranted(at.lease.owner);
 }
 
 QuerierStep QuerierRule::PassTo(const QuerierSituation& at, NodeId node) const {

@@ -250,13 +250,13 @@ TEST(QuerierRule, AStartTimeEndsNoRecordIfItIsTheSameOrAGrantHasFollowed) {
   world.CallOffMaintenance(kNodeA);
   world.Run(minutes(1));
   for (const ProcessStart& start : {ProcessStart{world.now(), 1}, {before_last_grant, 2}}) {
-    world.facts.nodes[kNodeA].start = start;
+    world.facts.nodes[kNodeA].presence.start = start;
     world.Run(seconds(3));
     world.ChangeLeader();
     world.Run(seconds(3));
     EXPECT_NE(world.lease().FindRunner(kNodeA), nullptr);
   }
-  world.facts.nodes[kNodeA].start = {.after = world.now(), .refused_at = world.now()};
+  world.facts.nodes[kNodeA].presence.start = {.after = world.now(), .refused_at = world.now()};
   world.Run(seconds(2));
   EXPECT_EQ(world.lease().FindRunner(kNodeA), nullptr);
 }

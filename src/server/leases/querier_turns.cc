@@ -13,7 +13,7 @@ namespace {
 constexpr std::chrono::seconds kTurnSlack{1};
 
 bool WasAwaySince(const QuerierNode& node, std::optional<Instant> time) {
-  return node.is_absent() || node.returned_at > time;
+  return node.is_absent() || node.presence.returned_at > time;
 }
 
 /// A node waits for its run-interval after each run, so a slow run delays its next request. That
@@ -46,7 +46,9 @@ QuerierTurns::History QuerierTurns::Of(const QuerierSituation& at, NodeId node) 
     if (record->period > 0) its.last_gap = its.period = Duration(record->period);
   }
   // A new process remembers no run, and may have another run-interval.
-  return at.facts.Of(node).start.after > its.asked_at ? History() : its;
+  const Certainty restart =
+      at.facts.Of(node).presence.RestartSince(its.asked_at.value_or(Instant::min()));
+  return restart == Certainty::kProved ? History() : its;
 }
 
 bool QuerierTurns::IsRegular(const QuerierSituation& at, NodeId node) const {

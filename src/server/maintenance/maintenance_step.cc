@@ -9,7 +9,7 @@
 
 #include "model/conditions/maintenance.h"
 #include "server/census/census.h"
-#include "server/fitness/readiness.h"
+#include "server/fitness/live_readiness.h"
 #include "server/fitness/standing.h"
 #include "server/maintenance/querier_wait.h"
 #include "server/membership/cluster_members.h"
@@ -100,7 +100,8 @@ class MaintenanceStep {
     using enum fitness::Condition;
     const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
     fitness::Conditions conditions = judge.OfNode(request_.node);
-    if (env_.census.MayHaveRestarted(*census_, request_.node)) conditions.Set(kStarting);
+    if (fitness::CountsAsStarting(env_.census, {*census_, *cluster_, now_}, request_.node))
+      conditions.Set(kStarting);
     // Failing writes take no node out of service if most nodes have them.
     if (ReadinessOf(judge, request_.node).kind == fitness::Readiness::Kind::kOk) {
       conditions.Set(kWritesFailing, false);

@@ -46,7 +46,7 @@ class DownsamplingWorld {
       const NodeId id(nodes_.size() + 1);
       const std::string host = "d" + std::to_string(id.value());
       Commit(model::CreateDataNode{host + ":8086", host + ":8088"});
-      facts.nodes[id].start = {Instant(), 1, instant()};
+      facts.nodes[id].presence.start = {Instant(), 1, instant()};
       nodes_[id].next_request = now_ + first;
     }
     CreateQuery();
@@ -73,7 +73,7 @@ class DownsamplingWorld {
   }
   void Restart(NodeId id, Duration downtime) {
     nodes_[id] = {.next_request = now_ + downtime + settings_.run_interval, .has_crashed = true};
-    facts.nodes[id].start.refused_at = instant();
+    facts.nodes[id].presence.start.refused_at = instant();
     Freeze(id, downtime);
   }
   /// The node's next requests reach no server, but the leader still reaches the node.
@@ -209,10 +209,10 @@ class DownsamplingWorld {
   }
   void Return(NodeId id, Node* node) {
     QuerierNode& seen = facts.nodes[id];
-    if (std::exchange(node->has_crashed, false)) seen.start = {instant(), now_.count()};
+    if (std::exchange(node->has_crashed, false)) seen.presence.start = {instant(), now_.count()};
     seen.state = QuerierState::kSound;
-    seen.returned_at = instant();
-    seen.start.shown_at = instant() + Duration(1);
+    seen.presence.returned_at = instant();
+    seen.presence.start.shown_at = instant() + Duration(1);
     // A delay within the ordinary variation of the runs is no missed run.
     const Duration variation = run_time + settings_.run_interval / 10 + std::chrono::seconds(1);
     if (now_ > node->next_request + variation) node->has_missed_a_run = true;

@@ -40,7 +40,7 @@ class QuerierWorld {
     for (const NodeId id : {kNodeA, kNodeB, kNodeC}) {
       const std::string host = "d" + std::to_string(id.value());
       EXPECT_TRUE(Commit(model::CreateDataNode{host + ":8086", host + ":8088"}));
-      facts.nodes[id].start = {Instant(), 1, now_};
+      facts.nodes[id].presence.start = {Instant(), 1, now_};
       nodes_[id].next_request = now_ + phase % options.pace;
       phase += options.lag;
     }
@@ -79,7 +79,7 @@ class QuerierWorld {
     Freeze(id);
     nodes_[id].last_interval.reset();
     nodes_[id].has_stopped = true;
-    facts.nodes[id].start.refused_at = now_;
+    facts.nodes[id].presence.start.refused_at = now_;
   }
   void Freeze(NodeId id) {
     Silence(id);
@@ -89,13 +89,13 @@ class QuerierWorld {
   /// The mark ends first, and the census notices the node only after it has begun to serve reads.
   void Return(NodeId id) {
     QuerierNode& seen = facts.nodes[id];
-    ProcessStart start = seen.start;
+    ProcessStart start = seen.presence.start;
     if (std::exchange(nodes_[id].has_stopped, false)) start = {now_, wall().unix_nanos};
     seen.is_in_maintenance = false;
     nodes_[id].asks = nodes_[id].lacks_points = true;
     Run(std::chrono::seconds(2));
     start.shown_at = now_ + Duration(1);
-    seen = {QuerierState::kReturning, false, now_, start};
+    seen = {QuerierState::kReturning, false, {now_, start}};
     Run(std::chrono::seconds(8));
     nodes_[id].lacks_points = false;
     seen.state = QuerierState::kSound;

@@ -258,7 +258,7 @@ std::shared_ptr<const server::CensusReport> ShardWorld::RefreshActivity(Instant 
     seen.node = registered;
     seen.state = data_node.is_up ? server::DataNodeState::kUp : server::DataNodeState::kDown;
     seen.last_contact = clock_.WallNow();
-    seen.returned_at = data_node.returned_at;
+    seen.presence.returned_at = data_node.returned_at;
     if (!data_node.is_up) continue;
     server::ShardListing listing{{}, 0, now(), cluster_};
     listing.Fill(registered.id, HeldBy(registered.id, data_node), seen.listing.get(), now());
@@ -270,8 +270,9 @@ std::shared_ptr<const server::CensusReport> ShardWorld::RefreshActivity(Instant 
     counted_at_ = now();
     for (const server::DataNodeReport& seen : report.nodes) {
       if (seen.state == server::DataNodeState::kDown) continue;
-      activity_.Observe(seen.node.id, StatisticsOf(node(seen.node.id), clock_),
-                        {now(), wall_now(), wall_now()}, report);
+      const datanode::NodeStatistics statistics = StatisticsOf(node(seen.node.id), clock_);
+      const bool is_new = trackers_[seen.node.id].NoteStatistics(now(), statistics);
+      activity_.Observe(seen.node.id, statistics, {now(), wall_now(), wall_now(), is_new}, report);
     }
   }
   activity_.Fill(&report);

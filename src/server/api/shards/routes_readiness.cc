@@ -9,7 +9,7 @@
 
 #include "server/api/routes.h"
 #include "server/census/census.h"
-#include "server/fitness/readiness.h"
+#include "server/fitness/live_readiness.h"
 
 namespace almanac::server::routes {
 namespace {

@@ -73,7 +73,7 @@ ReturnWatch::Process& ReturnWatch::ProcessOf(const DataNodeReport& node) {
 // recognized as an old disk. A process counts the writes with which it has created a marker.
 bool ReturnWatch::NeedsNewMarker(const DataNodeReport& node, Process& process) {
   if (process.is_marked) return false;
-  if (node.returned_at) return true;
+  if (node.presence.returned_at) return true;
   if (env_.client.clock().Now() < process.next_read) return false;
   const auto statistics = StatisticsOf(node).value;
   const datanode::ShardCounters* marker =
@@ -158,7 +158,7 @@ bool ReturnWatch::IdentifyAndMarkDisk(const DataNodeReport& node) {
   using model::DiskKind;
   const std::string& address = node.node.tcp_address;
   if (node.incarnation == datanode::Incarnation() || !node.is_listed() ||
-      env_.census.HasRestartedSince(node))
+      env_.census.AbsenceSince(node) >= Certainty::kSuspected)
     return false;
   DiskFinding found = node.listing->disk;
   if (found.recorded != RecordedEpoch(*env_.store.cluster(), node.node.id)) return false;
@@ -200,7 +200,7 @@ Status ReturnWatch::Mark(const DataNodeReport& node, const DiskFinding& found, P
   const Status created =
       datanode::CreateMarker(env_.client, node.node.tcp_address, process.epoch, has_file);
   if (!created) return created;
-  if (env_.census.HasRestartedSince(node)) {
+  if (env_.census.AbsenceSince(node) >= Certainty::kSuspected) {
     return Fail(ErrorCode::kUnavailable, "it has restarted meanwhile");
   }
   const auto recorded = env_.store.Execute(
@@ -220,7 +220,8 @@ void ReturnWatch::Refill() {
                   clock.WallNow());
   if (plan.job.tasks.empty() && plan.sound.empty() && plan.outdated.empty()) return;
   const auto has_restarted = [&](const DataNodeReport& node) {
-    return node.is_listed() && !node.is_starting && env_.census.HasRestartedSince(node);
+    return node.is_listed() && !node.is_starting &&
+           env_.census.AbsenceSince(node) >= Certainty::kSuspected;
   };
   if (std::ranges::any_of(report->nodes, has_restarted)) return;
   const auto settled = env_.store.Execute(plan);
@@ -239,7 +240,7 @@ std::string ReturnWatch::WhyUnconfirmed(NodeId id) const {
   const auto cluster = env_.store.cluster();
   const DataNodeReport* node = report->Find(id);
   if (node == nullptr || RecordedEpoch(*cluster, id) == 0) return "";
-  if (node->listing && !env_.census.HasRestartedSince(*node) &&
+  if (node->listing && env_.census.AbsenceSince(*node) < Certainty::kSuspected &&
       !HasUnrecordedDisk(*cluster, *node)) {
     return "";
   }

@@ -34,7 +34,7 @@ CheckedOwner OwnerOf(const DataNodeReport& node, ShardId shard) {
   const ListedCopy* copy = node.listing->Find(shard);
   if (copy != nullptr && !copy->has_error) owner.bytes = copy->bytes;
   owner.is_cold = copy == nullptr || !copy->is_hot;
-  owner.returned_at = node.returned_at;
+  owner.returned_at = node.presence.returned_at;
   if (!node.activity || !node.activity_problem.empty()) return owner;
   const auto& shards = node.activity->statistics.shards;
   const auto counters = shards.find(shard);

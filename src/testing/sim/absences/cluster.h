@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "model/conditions/evidence.h"
-#include "server/fitness/readiness.h"
+#include "server/fitness/live_readiness.h"
 #include "testing/sim/absences/server.h"
 #include "testing/single_node_consensus.h"
 
@@ -202,7 +202,7 @@ class SimCluster {
     for (const server::DataNodeReport& node : report->nodes) {
       Host& host = HostOf(node.node.id);
       if (host.marker != 0 || !host.answers() || !node.is_listed() ||
-          census.HasRestartedSince(node))
+          census.AbsenceSince(node) >= server::Certainty::kSuspected)
         continue;
       const std::uint64_t recorded = server::RecordedEpoch(*metadata(), host.id);
       if (recorded != 0 && !server::HasUnrecordedDisk(*metadata(), node)) continue;

@@ -1,0 +1,93 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/census/presence.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/numbers.h"
+
+namespace almanac::server {
+
+Certainty Presence::AbsenceSince(Instant time) const {
+  if (has_left || returned_at > time)
+    return HasEndedSince(time) ? Certainty::kProved : Certainty::kSuspected;
+  return is_checked ? Certainty::kRuledOut : Certainty::kUnknown;
+}
+
+Certainty Presence::RestartSince(Instant time, std::int64_t shown_then) const {
+  // The start time of a process never changes, whereas a step of a clock can move `start.after`.
+  const bool is_same = start.shown != 0 && start.shown == shown_then;
+  if (start.after > time && !is_same) return Certainty::kProved;
+  if (start.shown_at > returned_at) return Certainty::kRuledOut;
+  return returned_at > time ? Certainty::kSuspected : Certainty::kUnknown;
+}
+
+bool Presence::HasEndedSince(Instant time) const {
+  return std::max(start.refused_at, start.after) > time;
+}
+
+bool PresenceTracker::IsNewStart(std::optional<std::uint64_t> gateway_start) const {
+  return gateway_start && gateway_start_ && gateway_start != gateway_start_;
+}
+
+bool PresenceTracker::NeedsNewLink(std::optional<std::uint64_t> gateway_start) const {
+  return (has_failed_ping_ || IsNewStart(gateway_start)) && !presence_.has_left;
+}
+
+void PresenceTracker::NoteLink(datanode::Incarnation present) {
+  if (link_ != datanode::Incarnation() && present != link_) presence_.has_left = true;
+}
+
+void PresenceTracker::NoteGatewayRequest(std::uint64_t gateway_start) {
+  if (IsNewStart(gateway_start)) presence_.has_left = true;
+}
+
+void PresenceTracker::NoteRefusal(Instant time) {
+  presence_.start.refused_at = time;
+  if (!has_statistics_) presence_.start = {.after = time, .refused_at = time};
+}
+
+void PresenceTracker::NoteAnswer(Instant time, datanode::Incarnation link,
+                                 std::optional<std::uint64_t> gateway_start) {
+  if (std::exchange(has_failed_ping_, false) || IsNewStart(gateway_start))
+    presence_.returned_at = time;
+  gateway_start_ = gateway_start;
+  if (link == datanode::Incarnation() || link == link_) return;
+  (linked_at_ ? presence_.returned_at : linked_at_) = time;
+  link_ = link;
+  presence_.has_left = false;
+}
+
+void PresenceTracker::NoteStartTime(Instant asked_at, const datanode::NodeStatistics& statistics) {
+  ProcessStart& start = presence_.start;
+  const bool is_hidden = statistics.handoff.state == datanode::HandoffQueues::State::kHidden;
+  if (statistics.started && statistics.clock) {
+    const std::int64_t shown = std::max<std::int64_t>(StartOf(statistics), 1);
+    const Duration uptime(ClampedSum(statistics.clock->unix_nanos, -shown));
+    // Only the first reading counts, because a later step of the node's clock changes its uptime.
+    // The previous process was still running at `shown_at`.
+    if (shown != start.shown) {
+      start.after = std::max(asked_at - std::max(uptime, Duration()),
+                             start.shown_at.value_or(Instant::min()));
+    }
+    start.shown = shown;
+    start.shown_at = asked_at;
+  } else if (is_hidden || (start.shown == 0 && presence_.returned_at > start.refused_at)) {
+    start = {.after = std::max(start.after, start.refused_at), .refused_at = start.refused_at};
+  }
+}
+
+bool PresenceTracker::NoteStatistics(Instant asked_at, const datanode::NodeStatistics& statistics) {
+  NoteStartTime(asked_at, statistics);
+  if (!presence_.returned_at && presence_.start.after > member_since_)
+    presence_.returned_at = asked_at;
+  if (linked_at_ && asked_at >= *linked_at_) presence_.is_checked = true;
+  if (!statistics.is_listed()) return false;
+  const Counters now{StartOf(statistics), statistics.points_offered, statistics.queries};
+  const Counters before = std::exchange(counters_, now).value_or(now);
+  return now.started != before.started || now.points < before.points ||
+         now.queries < before.queries;
+}
+
+}  // namespace almanac::server
