@@ -5,10 +5,10 @@
 # that a full build takes. The libraries above the model also get its largest headers, which each of their units reads anyway.
 #
 # The debug preset also compiles 8 files together (CMAKE_UNITY_BUILD), which saves another third but slows the build after a
-# change. The release and asan presets compile 32, because each unit instantiates and optimizes the same templates again. So the
+# change. The release and sanitizer presets compile 32, because each unit instantiates and optimizes the same templates again. So the
 # names in anonymous namespaces must differ within a library, and within a test program.
 #
-# Each file still includes what it uses: the tsan build does without either, and has the warnings that are off here.
+# scripts/lint_includes finds missing includes. The tsan build precompiles nothing, and has the warnings that are off here.
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT ALMANAC_SANITIZE STREQUAL "thread")
   set(precompile ON)

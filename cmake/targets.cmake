@@ -98,7 +98,7 @@ function(almanac_test name)
   # Without unity builds a shared program saves nothing, and the TSan build would compile subjects that it does not run.
   set(program ${name})
   set(main GTest::gtest_main)
-  if(A_PROGRAM AND CMAKE_UNITY_BUILD)
+  if(A_PROGRAM AND CMAKE_UNITY_BUILD AND NOT ALMANAC_SANITIZE STREQUAL "thread")
     set(program ${A_PROGRAM})
     set(main almanac_subject_main)
   endif()
