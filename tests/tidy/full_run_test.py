@@ -1,100 +1,169 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Runs scripts/test_all in a repository whose `./dev` starts ctest on one test with a scripted result."""
+"""The keys, the selection and the record of scripts/test_all, in a small repository with scripted tests."""
+import json
+import os
 import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts" / "lib"))
 
 import full_run  # noqa: E402
+import full_tests  # noqa: E402
+from result_keys import Checkout  # noqa: E402
 
-DEV = """#!/bin/sh
-[ "$1" = test ] || { echo "$ALMANAC_LINT_SLICE" >>ran; exit 77; }
-export PART=${4#part:}
-echo $PART >>ran
-touch $PART.sh
-exec ctest
-"""
-TESTS = """add_test(good_test true)
-add_test(scripted_test sh $ENV{PART}.sh)
-set_tests_properties(scripted_test PROPERTIES SKIP_RETURN_CODE 77)
-"""
-FIRST, SECOND = "tsan-processes", "tsan"
+BUILD = f"{full_tests.CONFIGURED}/release"
+REAL, FAKE, SEEDS, IMAGE = "real_nodes_moves_test", "fake_nodes_moves_test", "raft_seeds_test", "image_test"
+COMMANDS = {REAL: "moves_test --nodes real", FAKE: "moves_test --nodes fake", SEEDS: f"@/{BUILD}/tests/seeds",
+            IMAGE: f"@/tests/image_test.py @/{BUILD}/bundle/lib.a", "cluster_test": f"@/tests/kill.py @/{BUILD}/bin"}
+#: "@" stands for the root. The test NAME runs build/NAME.sh.
+FILES = {
+    ".gitignore": "build\n",
+    "dev": """#!/bin/sh
+[ "$1" = test ] || exit 77
+sh build/compile.sh || exit
+for name in $(tee -a build/ran <${4#part:}); do
+  touch build/$name.sh
+  printf 'add_test(%s sh %s.sh)\\nset_tests_properties(%s PROPERTIES SKIP_RETURN_CODE 77)\\n' $name $name $name
+done >build/CTestTestfile.cmake
+exec ctest --test-dir build
+""",
+    "scripts/test_plan": "#!/bin/sh\ncat $3/tests.json 2>/dev/null || echo []",
+    f"{BUILD}/tests.json": json.dumps([{"name": name, "command": command.split(), "properties": {"LABELS": ["long"]}}
+                                       for name, command in COMMANDS.items()]),
+    f"{BUILD}/build.ninja": 'build tests/seeds: LINK a.o\n'
+                            f'build a.o: CXX @/{BUILD}/Unity/a.cxx || x\n  DEFINES = -DA=\\"@/docs/format.md\\"\n',
+    f"{BUILD}/Unity/a.cxx": '#include "@/tests/seeds.cc"',
+    "tests/seeds.cc": '#include "testing/sim/world.h"',
+    "tests/jobs/moves_test.py": '"""See docs/other.md."""\nimport kit\nPath(ROOT, "tests", "jobs"), "other.md#a"\n',
+    "tests/kits/kit.py": 'follow("steps.md"), ROOT / "conf" / "a", f"{name}.cc", os.environ["ALMANAC_DATA_NODE"]',
+    "docs/steps.md": "See docs/other.md\n```sh\nsh deploy/step.sh\n```",
+    "cmake/packages.cmake": "install(${DIR}/docs/ ${DIR}/CHANGELOG.md ${DIR}/conf/b)",
+    "tests/static/run": 'BORROWED = "cluster_"',
+    **dict.fromkeys("""CHANGELOG.md docs/other.md docs/format.md src/a.cc src/a_test.cc src/testing/sim/world.h conf/a
+                    conf/b deploy/step.sh tests/jobs/other_test.py tests/kits/client.cc tests/image_test.py
+                    tests/kill.py packaging/unit build/compile.sh build/influxd""".split(), ""),
+}
 
 
-class FullRun(unittest.TestCase):
+class Repository(unittest.TestCase):
     def setUp(self):
-        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (self.root / "scripts/lib").mkdir(parents=True)
-        for path in ("scripts/test_all", "scripts/lib/full_run.py"):
-            shutil.copy(ROOT / path, self.root / path)
-        (self.root / "dev").write_text(DEV)
-        (self.root / "dev").chmod(0o755)
-        (self.root / "CTestTestfile.cmake").write_text(TESTS)
-        self.git("init")
-        self.git("add", ".")
-        self.git("commit", "-m", "first")
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        self.enterContext(mock.patch.dict(os.environ, clear=True, PATH=os.environ["PATH"],
+                                          ALMANAC_DATA_NODE=f"{self.root}/build/influxd"))
+        for path, text in FILES.items():
+            self.write(path, text.replace("@", str(self.root)))
+        subprocess.run(["git", "init"], cwd=self.root, check=True, capture_output=True)
 
-    def git(self, *words):
-        subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@localhost", *words], cwd=self.root,
-                       env={"PATH": "/usr/bin:/bin"}, check=True, capture_output=True)
+    def write(self, path, text):
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / path).write_text(text)
+        (self.root / path).chmod(0o755)
 
-    def script(self, part, text):
-        (self.root / f"{part}.sh").write_text(text)
+    def listed(self):
+        return {test.name: test for test in full_tests.tests(Checkout(self.root))}
+
+
+class Keys(Repository):
+    def keys(self):
+        return {(name, test.key) for name, test in self.listed().items() if name in (*COMMANDS, "static")}
+
+    def voided_by(self, change, *arguments):
+        before = self.keys()
+        change(*arguments)
+        return {name for name, _ in before - self.keys()}
+
+    def test_a_file_voids_exactly_the_tests_that_need_it(self):
+        for paths, voided in (
+                ("CHANGELOG.md docs/other.md src/a_test.cc tests/jobs/other_test.py", set()),
+                ("src/a.cc src/new.h CMakePresets.json", {*COMMANDS, "static"}),
+                ("tests/kits/kit.py tests/kits/client.cc docs/steps.md deploy/step.sh conf/a", {REAL, FAKE}),
+                ("build/influxd build/influxd-meta", {REAL, FAKE, "static"}),
+                ("tests/seeds.cc src/testing/sim/world.h docs/format.md", {SEEDS}),
+                ("conf/b packaging/unit", {IMAGE, "static"}),
+                ("tests/kill.py", {"cluster_test", "static"})):
+            for path in paths.split():
+                self.assertEqual(self.voided_by(self.write, path, FILES.get(path, "") + "\n"), voided, path)
+        self.assertEqual(self.voided_by(os.remove, self.root / "docs/steps.md"), {REAL, FAKE})
+
+    def test_arguments_and_variables_count(self):
+        plan = self.root / BUILD / "tests.json"
+        self.assertEqual(self.voided_by(plan.write_text, plan.read_text().replace('"real"', '"real", "-k"')), {REAL})
+        self.assertEqual(self.voided_by(os.environ.update, {"ALMANAC_PACKAGES": f"{self.root}/conf"}), {"static"})
+        self.assertNotIn("ALMANAC_PACKAGES", full_tests.environment("hosts"))
+
+    def test_the_paths_of_the_checkout_and_the_data_node_do_not_count(self):
+        self.assertEqual(self.voided_by(self.setUp), set())
+
+
+class Selection(Repository):
+    def test_a_release_keeps_what_runs_only_on_fakes(self):
+        for source, is_kept in (("", False), ("if scenario.REAL: check()", False),
+                                ("if not scenario.REAL: self.skipTest('')", False),
+                                ("if scenario.REAL: self.skipTest('')", True),
+                                ("if scenario.REAL: raise unittest.SkipTest('')", True),
+                                ("if not scenario.REAL: check()", True), ("if scenario.REAL and a: b()", True),
+                                ("@unittest.skipIf(scenario.REAL, '')\ndef test(): pass", True)):
+            self.write("tests/jobs/moves_test.py", source)
+            self.assertEqual(self.listed()[FAKE].part.is_for_release, is_kept, source)
+
+    def test_a_new_test_belongs_to_the_release(self):
+        for preset in full_run.PRESETS:
+            for name in ("new_test", "fake_nodes_new_test"):
+                self.assertTrue(full_run.part_of(preset, name, {"long", "real-nodes", "sim"}).is_for_release)
+
+
+class Runs(Repository):
+    def setUp(self):
+        super().setUp()
+        (self.root / "scripts/lib").symlink_to(ROOT / "scripts/lib")
+        self.write(".gitignore", "build\nlib\n")
+        shutil.copy(ROOT / "scripts/test_all", self.root / "scripts")
 
     def run_all(self, *words):
-        """Returns the exit status and the parts that ran."""
-        (self.root / "ran").write_text("")
-        command = [sys.executable, self.root / "scripts/test_all", *(words or ["--preset", "tsan"])]
+        """Returns the exit status and the tests that ran."""
+        self.write("build/ran", "")
+        command = [sys.executable, self.root / "scripts/test_all", *(words or ["--release", "--preset", "release"])]
         done = subprocess.run(["sh", "-c", 'export RUNNER=$$; exec "$@"', "sh", *command],
                               capture_output=True, text=True, timeout=60)
         self.output = done.stdout + done.stderr
-        return done.returncode, (self.root / "ran").read_text().split()
+        return done.returncode, set((self.root / "build/ran").read_text().split())
 
-    def test_only_a_part_without_failures_skips_and_reports_passes(self):
-        self.assertEqual(self.run_all(SECOND), (0, [SECOND]))
-        for script, row in (("exit 77", "SKIPPED .* scripted_test"), ("exit 1", "FAILED .* scripted_test"),
-                            ("touch ${TSAN_OPTIONS##*log_path=}.1", "FAILED .* reports")):
-            self.script(FIRST, script)
-            self.assertEqual(self.run_all(), (1, [FIRST]))
-            self.assertRegex(self.output, f"{FIRST} +{row}")
-            self.assertIn(f"\n1 of {len(full_run.PARTS)} parts have passed", self.output)
-        self.script(FIRST, "")
-        self.assertEqual(self.run_all(), (0, [FIRST]))
-        self.assertEqual(self.run_all("--status"), (1, []))
-        self.assertEqual(self.run_all("lint-2"), (1, ["2/4"]))
-        self.assertEqual(self.run_all("typo"), (2, []))
+    def test_a_skip_a_failure_or_a_report_replaces_a_pass(self):
+        self.assertEqual(self.run_all(), (0, set(COMMANDS) - {FAKE}))
+        self.assertRegex(self.output, r"static +NOT RUN.*\n4 of 5 parts have passed")
+        self.assertEqual(self.run_all("--release", "--status"), (1, set()))
+        for name, script, row in ((SEEDS, "exit 77", "SKIPPED"), (SEEDS, "kill -9 $$", "FAILED"),
+                                  (SEEDS, "touch ${TSAN_OPTIONS##*log_path=}.1", "FAILED .* reports"),
+                                  ("compile", "exit 1", "FAILED")):
+            self.write(f"build/{name}.sh", script)
+            self.assertEqual(self.run_all("--again", "seeds")[0], 1)
+            self.assertRegex(self.output, f"seeds +{row}")
+            self.write(f"build/{name}.sh", "")
+        self.assertEqual(self.run_all(), (0, {SEEDS}))
+        self.assertEqual(self.run_all("lint-2", "static"), (1, set()))
+        self.assertRegex(self.output, "(?s)static +FAILED.*lint-2 +SKIPPED")
+        self.assertEqual(self.run_all("typo"), (2, set()))
 
-    def test_it_continues_after_a_kill_and_a_later_failure_replaces_a_pass(self):
-        self.script(SECOND, "kill -9 $RUNNER")
-        self.assertEqual(self.run_all(), (-9, [FIRST, SECOND]))
-        self.script(SECOND, "")
-        self.assertEqual(self.run_all(), (0, [SECOND]))
-        self.script(FIRST, "exit 1")
-        self.assertEqual(self.run_all(FIRST, SECOND), (1, [FIRST, SECOND]))
+    def test_it_continues_after_a_kill(self):
+        self.write("build/cluster_test.sh",
+                   f"timeout 30 sh -c 'until grep -q {IMAGE} test-all/*.jsonl; do sleep 0.1; done'; kill -9 $RUNNER")
+        self.assertEqual(self.run_all()[0], -9)
+        self.write("build/cluster_test.sh", "")
+        self.assertEqual(self.run_all(), (0, {"cluster_test"}))
 
-    def test_a_pass_holds_only_for_its_sources(self):
-        self.assertEqual(self.run_all(FIRST), (0, [FIRST]))
-        self.script(SECOND, "echo >>dev")
-        self.assertEqual(self.run_all(), (1, [SECOND]))
-        self.assertIn("is not recorded", self.output)
-        self.assertEqual(self.run_all("--status", FIRST), (1, []))
-        self.git("commit", "-am", "second")
-        self.assertEqual(self.run_all("--status", FIRST), (1, []))
-        self.assertRegex(self.output, f"{FIRST} +NOT RUN +passed on ")
-
-    def test_every_new_test_has_a_part(self):
-        for preset in ("release", "asan", "tsan"):
-            self.assertTrue(full_run.part_of(preset, "new_test", {"long", "real-nodes", "sim"}))
-        self.assertEqual(full_run.part_of("release", "real_nodes_disks_test", {"real-nodes"}), "real-disks")
-
-    def test_a_run_without_tests_fails(self):
-        self.assertEqual(full_run.judge_tests(0, "")[0], full_run.FAILED)
+    def test_a_result_is_dropped_if_its_input_changes_during_the_run(self):
+        self.write("build/compile.sh", "echo >>CHANGELOG.md; echo >>docs/format.md")
+        self.assertEqual(self.run_all()[0], 1)
+        self.write("build/compile.sh", "")
+        self.write("docs/format.md", "")
+        self.assertEqual(self.run_all(), (0, {SEEDS}))
 
 
 if __name__ == "__main__":
