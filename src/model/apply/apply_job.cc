@@ -16,6 +16,7 @@
 #include "model/apply/apply_to.h"
 #include "model/apply/evidence_rules.h"
 #include "model/apply/job_rules.h"
+#include "model/conditions/evidence.h"
 #include "model/jobs/move_tasks.h"
 #include "model/jobs/shard_jobs.h"
 
@@ -267,10 +268,11 @@ Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& en
   }
   if (command.to == command.from) return {};
   if (command.owners) {
-    // A drop skips kRetire if its source is absent. Earlier levels took that for a merge too.
+    // Earlier levels took the drop of an absent source for a merge too.
     const bool is_merged =
-        task.kind == TaskKind::kDrop && command.owners->remove == task.source &&
-        (command.to == TaskStep::kRetire || draft.internal.feature_level < FeatureLevel::kEvidence);
+        draft.internal.feature_level < FeatureLevel::kEvidence
+            ? task.kind == TaskKind::kDrop && command.owners->remove == task.source
+            : DisownsMergedCopy(task, command);
     Outcome changed = ChangeOwnersForTask(draft, *job, task, *command.owners, is_merged, entry);
     if (!changed.ok()) return changed;
   }

@@ -188,22 +188,16 @@ Outcome ChangeOwnersForTask(Draft& draft, const ShardJob& job, ShardTask& task,
     if (changed.ok() && is_merged && is_sound) DropDisplaced(draft, {shard}, NodeId());
     return changed;
   }
-  // An owner that is absent cannot stand in for the one that leaves.
-  std::vector<NodeId> absent = job.absent;
-  std::erase(absent, change.remove);
-  const OwnerDisks owners = OwnerDisksInDraft(draft, shard, absent);
-  const bool was_sound_owner = std::ranges::count(owners.sound, change.remove) > 0;
-  // The merge completes an emptied copy, but removes no deleted point from an old one.
-  const bool fills_emptied = is_merged && was_sound_owner && !owners.emptied.empty();
-  if (owners.IsLastSound(change.remove) && !fills_emptied) {
+  const Disowning disowning =
+      JudgeDisowning(DisksOf(draft.internal), shard, OwnersInDraft(draft, shard), job.absent,
+                     change.remove, is_merged);
+  if (disowning.loses_last_sound_copy) {
     return Rejected(DiskOwnerName(draft.state, change.remove) + " has the last sound copy");
   }
   if (change.add != NodeId()) NoteLossIfAllDisplaced(draft, job, shard, entry);
   if (Outcome changed = ApplyTo(draft, change, entry); !changed.ok()) return changed;
-  for (const NodeId node : owners.emptied) {
-    if (fills_emptied) DropDisplaced(draft, {shard}, node);
-  }
-  if (was_sound_owner && change.remove == task.source && DisownsSource(task.kind) &&
+  for (const NodeId node : disowning.filled) DropDisplaced(draft, {shard}, node);
+  if (disowning.is_sound && change.remove == task.source && DisownsSource(task.kind) &&
       !WasFoundIncomplete(draft, shard, task.source)) {
     task.retired = RetiredCopy::kSound;
   }

@@ -52,4 +52,23 @@ OwnerDisks DisksOfOwners(const Disks& disks, ShardId shard, const ShardOwners& o
   return sorted;
 }
 
+Disowning JudgeDisowning(const Disks& disks, ShardId shard, const ShardOwners& owners,
+                         std::vector<NodeId> absent, NodeId leaving, bool is_merged) {
+  if (!owners.Contains(leaving) || disks.IsDisplaced(shard, leaving)) return {};
+  std::erase(absent, leaving);
+  const OwnerDisks present = DisksOfOwners(disks, shard, owners, absent);
+  Disowning result{.is_sound = true};
+  // The merge completes an emptied copy, but removes no deleted point from an old one.
+  if (is_merged) result.filled = present.emptied;
+  result.loses_last_sound_copy =
+      present.sound.size() == 1 && present.has_displaced() && result.filled.empty();
+  return result;
+}
+
+// A drop skips kRetire if its source is absent, and has then merged nothing.
+bool DisownsMergedCopy(const ShardTask& task, const AdvanceTask& step) {
+  return task.kind == TaskKind::kDrop && step.to == TaskStep::kRetire && step.owners &&
+         step.owners->remove == task.source;
+}
+
 }  // namespace almanac::model

@@ -41,14 +41,26 @@ struct OwnerDisks {
 
   [[nodiscard]] bool has_displaced() const { return !emptied.empty() || !old.empty(); }
   [[nodiscard]] bool are_all_displaced() const { return sound.empty() && has_displaced(); }
-  /// Whether only displaced copies would remain without the sound one on `node`.
-  [[nodiscard]] bool IsLastSound(NodeId node) const {
-    return sound.size() == 1 && sound.front() == node && has_displaced();
-  }
 };
 
 /// Leaves out the owners in `absent`.
 [[nodiscard]] OwnerDisks DisksOfOwners(const Disks& disks, ShardId shard, const ShardOwners& owners,
                                        const std::vector<NodeId>& absent = {});
+
+/// What it would mean for a shard if one of its owners left.
+struct Disowning {
+  bool is_sound = false;  ///< The node is an owner, and its copy is not displaced.
+  /// Only displaced copies would remain, so the node must stay an owner.
+  bool loses_last_sound_copy = false;
+  std::vector<NodeId> filled{};  ///< The emptied owners that a merge of the copy has completed.
+};
+
+/// Apply() enforces this result, and the leader asks for it before it proposes a step. The owners
+/// in `absent` cannot stand in for `leaving`. `is_merged`: the copy was merged into the others.
+[[nodiscard]] Disowning JudgeDisowning(const Disks& disks, ShardId shard, const ShardOwners& owners,
+                                       std::vector<NodeId> absent, NodeId leaving, bool is_merged);
+
+/// Whether `step` disowns a copy that the task has merged into the other owners.
+[[nodiscard]] bool DisownsMergedCopy(const ShardTask& task, const AdvanceTask& step);
 
 }  // namespace almanac::model

@@ -76,19 +76,15 @@ void StepReplay::CheckDisksBeforeDisowning() {
   NodeId leaving = refill != nullptr ? refill->destination : NodeId();
   if (step != nullptr) leaving = step->owners.value_or(model::ChangeShardOwners()).remove;
   if (!Owns(leaving)) return;
-  Nodes absent = job_.absent;
-  std::erase(absent, leaving);
-  // Apply() would reject the command, unless a drop has merged the copy into the emptied owners.
-  const bool is_merged =
-      task_.kind == TaskKind::kDrop && step != nullptr && step->to == TaskStep::kRetire;
+  const model::Disowning disowning =
+      model::JudgeDisowning(model::DisksOf(cluster_), task_.shard, *shard_.owners, job_.absent,
+                            leaving, step != nullptr && model::DisownsMergedCopy(task_, *step));
   const bool is_undone = step != nullptr && step->result >= TaskResult::kCancelled;
   const auto keep_owner = [&](const std::string& why) {
     Finish(is_undone ? step->result : TaskResult::kNodeFailed,
            Address(leaving) + " stays an owner, because " + why);
   };
-  if (!is_merged && OwnerDisks(absent).IsLastSound(leaving)) {
-    return keep_owner("the others have changed their disks");
-  }
+  if (disowning.loses_last_sound_copy) return keep_owner("the others have changed their disks");
   const ShardObservation* seen = Ask({Kind::kIdentify, leaving}, {Code::kFailed});
   if (seen == nullptr) return;
   // This wait has its own bound: the node's outage may have used up the patience for nodes.
