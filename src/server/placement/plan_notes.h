@@ -29,8 +29,10 @@ namespace almanac::server::placement {
 
 /// Returns notes on the databases that `tasks` leave split (model::IsSplit()), and on those whose
 /// SHOW statements will wait for an upload. It assumes that the active jobs succeed, and visits
-/// every shard group of the databases whose owners change.
+/// every shard group of the databases whose owners change. `has_all_gateways`: each data node has a
+/// gateway, so only the gateway's limits apply to a split database.
 [[nodiscard]] std::vector<std::string> QueryImpactNotes(const model::Cluster& cluster,
-                                                        const std::vector<model::ShardTask>& tasks);
+                                                        const std::vector<model::ShardTask>& tasks,
+                                                        bool has_all_gateways);
 
 }  // namespace almanac::server::placement

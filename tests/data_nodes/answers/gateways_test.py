@@ -151,6 +151,21 @@ class Reports(Case):
             self.assert_reported(gated, status_line)
             self.assertEqual("gateway.md#limits" in self.cluster.must("placement"), len(gated) == 2)
 
+    def test_a_plan_warns_of_empty_results_only_if_a_node_has_no_gateway(self):
+        self.cluster = self.enterContext(kit.Cluster(1))
+        (first,) = self.cluster.begin(1, copies=1)
+        self.cluster.fill(4)
+        (second,) = self.cluster.join_data(1, kit.QUICK)
+
+        def notes():
+            return " ".join(self.cluster.answer("rebalance", "-dry-run")["notes"])
+        self.assert_reported((first, second), "on all data nodes")
+        self.assertIn("split after this job, so the limits in docs/gateway.md#limits apply", notes())
+        self.assertNotIn("return nothing", notes())
+        second.gateway.remove()
+        self.assert_reported((first,), f"on all data nodes except {second.tcp}")
+        self.assertIn("split after this job, so some queries return nothing", notes())
+
 
 if __name__ == "__main__":
     scenario.main()

@@ -456,7 +456,8 @@ Result<PlannedJob> PlanJob(const ShardOrder& order, std::shared_ptr<const model:
         order.kind == OrderKind::kHeal || !AbsentNodes(order, planned.nodes).empty();
     planned.moves = GroupIntoMoves(*planned.cluster, now, restores, &planned.tasks, &planned.homes);
   }
-  planned.notes = placement::QueryImpactNotes(*planned.cluster, planned.tasks);
+  planned.notes =
+      placement::QueryImpactNotes(*planned.cluster, planned.tasks, census.HasAllGateways());
   WarnOfReplicaMerges(layout.shards, &planned);
   WarnOfLosses(census, &planned);
   WarnOfNodesInMaintenance(&planned);
