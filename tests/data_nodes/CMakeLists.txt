@@ -73,6 +73,7 @@ almanac_data_node_test(lost_shards_test 400 long)
 almanac_data_node_test(node_faults_test 180 long)
 almanac_data_node_test(refill_waits_test 900 long)
 almanac_data_node_test(struck_jobs_test 900 long)
+almanac_data_node_test(two_disks_test 600 long)
 
 # jobs/
 almanac_data_node_test(deletes_test 900 long)

@@ -49,6 +49,7 @@ CommandResult FinishWithoutJob(Invocation& invocation, const JobRequest& request
         http::JsonText(plan, "kind") == "rebalance" && !http::JsonTexts(plan, "warnings").empty();
     PrintWrapped(is_hindered ? "Nothing to do yet; see the warning" : request.nothing_to_do,
                  invocation.out());
+    if (request.explain_empty_plan) request.explain_empty_plan();
   }
   return whole;
 }

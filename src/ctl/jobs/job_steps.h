@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "ctl/arguments.h"
@@ -26,6 +27,8 @@ struct JobRequest {
   std::string other_effect = {};
   /// The next step of the error if the plan refuses shards; may be empty.
   std::string step_after_refusals = {};
+  /// If set, prints further lines after `nothing_to_do`.
+  std::function<void()> explain_empty_plan = {};
 };
 
 /// Prints the plan, asks, starts the job, and waits for it, as the flags say. Fails if the plan

@@ -2,8 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ctl/jobs/strays.h"
 
+#include "base/numbers.h"
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
+#include "base/text/shell_word.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
 #include "ctl/lost_quorum.h"
@@ -13,6 +15,8 @@ namespace almanac::ctl {
 namespace {
 
 constexpr std::chrono::minutes kStrayJobPatience{10};
+constexpr std::size_t kLeftCopiesNamed = 20;
+constexpr std::size_t kLeftCopiesPerCommand = 200;
 
 CommandResult ListStrays(JobClient& client) {
   if (auto led = CheckIsLed(client.invocation()); !led) return led;
@@ -47,6 +51,44 @@ CommandResult ListStrays(JobClient& client) {
   return {};
 }
 
+/// `node` is a data node's TCP address or its id.
+std::string StrayHolderAddress(JobClient& client, const std::string& node) {
+  const std::optional<std::uint64_t> id = ParseUnsigned(node);
+  if (!id) return node;
+  const JsonReply cluster = client.Get("/show-cluster");
+  if (!cluster) return node;
+  for (const boost::json::object& each : http::JsonObjects(*cluster, "data")) {
+    if (http::JsonNumber(each, "id") == id) return http::JsonText(each, "tcpAddr");
+  }
+  return node;
+}
+
+/// Names the copies that jobs have left on the node. A command takes those only by their shard ids.
+void PrintLeftCopies(JobClient& client, const std::string& node) {
+  const JsonReply reply = client.Get("/strays");
+  if (!reply) return;  // The command itself has succeeded.
+  std::vector<std::string> shards;
+  for (const boost::json::object& copy : http::JsonObjects(*reply, "copies")) {
+    if (http::JsonText(copy, "node") == node && !http::JsonFlag(copy, "stray") &&
+        !http::JsonText(copy, "database").empty()) {
+      shards.push_back(NumberText(copy, "shard"));
+    }
+  }
+  if (shards.empty()) return;
+  Invocation& invocation = client.invocation();
+  PrintWrapped("It holds files that a job has left of " +
+                   NameList("shard", shards, kLeftCopiesNamed) +
+                   ", which may have points that the owners lack. The sweep clears them unless the "
+                   "owners have changed their disks. To merge them yourself, first give the owners "
+                   "the volumes that they will keep, and then run:",
+               invocation.out());
+  if (shards.size() > kLeftCopiesPerCommand) shards.resize(kLeftCopiesPerCommand);
+  invocation.out() << "    "
+                   << invocation.RunHere("strays merge " + ShellWord(node) + " " +
+                                         FormatList(shards, " "))
+                   << "\n";
+}
+
 /// Waits for the running jobs that clear strays, if they block this request. Several nodes often
 /// hold strays of the same shard, and only one job may work on a shard, so the second of two
 /// consecutive commands would otherwise be refused.
@@ -78,9 +120,11 @@ CommandResult RunStrays(JobClient& client, const CommandFlags& flags, const Argu
     return JobUsageError("expected show, merge or delete");
   }
   if (words.size() < 2 || words[1].empty()) return JobUsageError("tcpAddr is required");
-  JobRequest request{.path = "/strays/" + words[0],
-                     .form = {{"node", words[1]}},
-                     .nothing_to_do = "Nothing to do: " + words[1] + " has no stray copy"};
+  JobRequest request{
+      .path = "/strays/" + words[0],
+      .form = {{"node", words[1]}},
+      .nothing_to_do = "Nothing to do: " + words[1] + " has no stray copy",
+      .explain_empty_plan = [&] { PrintLeftCopies(client, StrayHolderAddress(client, words[1])); }};
   const Arguments shards(words.begin() + 2, words.end());
   if (auto valid = CheckShardIds(shards); !valid) return valid;
   if (!shards.empty()) request.form.emplace_back("shards", FormatList(shards, ","));

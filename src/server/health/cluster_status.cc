@@ -208,7 +208,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   }
   status.servers_down_for_maintenance = ExcuseServers(facts, &health);
   // A server without a leader may have old metadata.
-  if (!health.leader_http.empty()) status.reasons = LostShardReasons(*facts.cluster);
+  if (!health.leader_http.empty()) status.reasons = LostShardReasons(*facts.cluster, census);
   for (HealthReason& reason : Assess(health).reasons) status.reasons.push_back(std::move(reason));
   for (HealthReason& reason : DataNodeReasons(facts)) status.reasons.push_back(std::move(reason));
   for (HealthReason& reason : ClockReasons(facts)) status.reasons.push_back(std::move(reason));

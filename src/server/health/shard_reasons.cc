@@ -24,6 +24,7 @@ namespace {
 
 constexpr std::size_t kDownNodesNamed = 5;
 constexpr std::size_t kLostShardsPerCommand = 20;
+constexpr std::size_t kLeftCopiesPerCommand = 200;
 constexpr std::size_t kLostDatabasesNamed = 3;
 /// A DROP that a node misses deletes the other nodes' files, and leaves the metadata unchanged.
 constexpr const char* kRepeatDrop = "if a DROP has failed, repeat it while all nodes run; ";
@@ -184,6 +185,34 @@ bool MayOwnerReturn(const CensusReport& report) {
   });
 }
 
+/// The commands that merge the copies which jobs have left of the `lost` shards. Those copies are
+/// no strays, so the commands must name their shards. A merge deletes the copy, so it is safe only
+/// once the owners run on the volumes that they will keep.
+std::vector<DangerousCommand> MergesOfLeftCopies(const CensusReport& report,
+                                                 const std::vector<ShardId>& lost) {
+  const std::vector<std::string> advised = RescueCommands(report);
+  std::vector<DangerousCommand> merges;
+  for (const DataNodeReport& node : report.nodes) {
+    std::string command = "influxd-ctl strays merge " + ShellWord(node.node.tcp_address);
+    std::size_t count = 0;
+    for (const UnownedCopy& copy : node.unowned) {
+      if (!copy.is_stray() && copy.can_be_merged() &&
+          std::ranges::binary_search(lost, copy.shard) && ++count <= kLeftCopiesPerCommand) {
+        command += " " + std::to_string(copy.shard.value());
+      }
+    }
+    if (count == 0 || node.state == DataNodeState::kDown ||
+        std::ranges::count(advised, command) > 0) {
+      continue;
+    }
+    merges.push_back(
+        {std::move(command),
+         "moves the points that a job has left on " + node.node.tcp_address +
+             " to the owners; run it only when they have the volumes that they will keep"});
+  }
+  return merges;
+}
+
 }  // namespace
 
 std::vector<HealthReason> ShardReasons(const CensusReport& report) {
@@ -258,7 +287,8 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   return reasons;
 }
 
-std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster) {
+std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
+                                           const CensusReport& report) {
   const std::vector<ShardId> lost = LostShards(cluster);
   if (lost.empty()) return {};
   std::string command = "influxd-ctl give-up-shards";
@@ -283,9 +313,10 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster) {
           NameList("database", databases, kLostDatabasesNamed) +
           ") are gone from every owner, or fail to open" + disks,
       way_back +
-          "otherwise merge the points from a backup or a stray copy, and then give the shards up, "
-          "which ends this report"};
+          "otherwise merge the points from a backup or another node's copy, and then give the "
+          "shards up, which ends this report"};
   reason.hides_points = true;
+  reason.dangerous = MergesOfLeftCopies(report, lost);
   reason.dangerous.push_back({std::move(command), "gives up the points that " +
                                                       FormatCount(lost.size(), "shard") +
                                                       " held before the loss; no file is deleted"});

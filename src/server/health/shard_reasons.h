@@ -17,7 +17,8 @@ namespace almanac::server {
 [[nodiscard]] std::vector<HealthReason> ShardReasons(const CensusReport& report);
 
 /// For the status only. Empty, or one reason.
-[[nodiscard]] std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster);
+[[nodiscard]] std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
+                                                         const CensusReport& report);
 
 /// Counts the lost shards that the census finds healthy, because a later write has created them
 /// again. They still lack their earlier points.

@@ -4,10 +4,31 @@
 
 #include <set>
 
+#include "model/conditions/evidence.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 
 namespace almanac::server {
+namespace {
+
+/// A merge deletes the copy. If the owners then return to other volumes, no node has its points.
+void WarnOfUnsettledVolumes(PlannedJob* planned) {
+  const model::Cluster& cluster = *planned->cluster;
+  std::vector<ShardId> shards;
+  for (const model::ShardTask& task : planned->tasks) {
+    const model::ShardView shard = model::FindShard(cluster, task.shard);
+    if (shard && DisksOfOwners(DisksOf(cluster), task.shard, *shard.owners).are_all_displaced()) {
+      shards.push_back(task.shard);
+    }
+  }
+  if (shards.empty()) return;
+  planned->plan.warnings.push_back(
+      "every owner of " + NameShards(shards) +
+      " runs on a new or old disk, and only those disks get the points; where values differ, the "
+      "owners keep theirs; if you still have an owner's newest volume, mount it first");
+}
+
+}  // namespace
 
 Status PlanStrays(const ShardOrder& order, const CensusReport& census, PlannedJob* planned) {
   const DataNodeReport* node = census.Find(order.nodes.at(0));
@@ -51,6 +72,7 @@ Status PlanStrays(const ShardOrder& order, const CensusReport& census, PlannedJo
   for (const ShardId shard : named) {
     planned->plan.refusals.push_back({shard, address + " has no stray copy of it; see `strays`"});
   }
+  if (merges) WarnOfUnsettledVolumes(planned);
   return {};
 }
 
