@@ -41,6 +41,9 @@ Usage: influxd-gateway run [flags]
                     (default 127.0.0.1:8087,[::1]:8087)
   -node ADDRESS     where the gateway reaches the node (default: the node's bind-address)
   -metrics ADDRESS  also serve /metrics here, without TLS and without access to the node
+  -meta-servers LIST
+                    the meta servers to ask while the node has no list of them, as on an empty disk;
+                    separate them with commas (default: $INFLUXD_GATEWAY_META_SERVERS)
 
 The gateway listens only while the node does. See docs/gateway.md.
 )";
@@ -52,6 +55,7 @@ struct Flags {
   std::string listen;
   std::string node;
   std::string metrics;
+  std::string meta_servers;
 };
 
 std::string Variable(const char* name) {
@@ -115,6 +119,9 @@ Status Serve(const Flags& flags, const sigset_t& signals) {
     return gateway::PrepareGateway(std::move(config), flags.listen, flags.node, clock);
   });
   if (!options) return tl::unexpected(options.error());
+  const auto servers = gateway::ParseServerList(flags.meta_servers);
+  if (!servers) return Annotate(servers.error(), "-meta-servers or INFLUXD_GATEWAY_META_SERVERS");
+  options->default_servers = *servers;
   options->first_start = SystemRandom().Next() >> 1U;
   const auto loop = EventLoop::Create(clock);
   if (!loop) return tl::unexpected(loop.error());
@@ -178,12 +185,14 @@ int Main(const std::vector<std::string>& arguments) {
   std::size_t at = !arguments.empty() && !arguments[0].starts_with('-') ? 1 : 0;
   const std::string command = at == 1 ? arguments[0] : "";
   Flags flags;
+  flags.meta_servers = Variable("INFLUXD_GATEWAY_META_SERVERS");
   const Status parsed = GoFlags()
                             .String("config", &flags.config)
                             .String("hostname", &flags.hostname)
                             .String("listen", &flags.listen)
                             .String("node", &flags.node)
                             .String("metrics", &flags.metrics)
+                            .String("meta-servers", &flags.meta_servers)
                             .Parse(arguments, &at);
   if (command == "help" || (!parsed && parsed.error().code == ErrorCode::kNotFound)) {
     std::fputs(kUsage, stdout);

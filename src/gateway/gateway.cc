@@ -28,7 +28,8 @@ Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, 
                [&loop](Instant when, Task task) {
                  loop.Post([&loop, when, task = std::move(task)] { loop.RunAt(when, task); });
                },
-               sender, files, options_.config, shared_.gate, [this] { AdvanceAll(); }}) {}
+               sender, files, options_.config, shared_.gate, [this] { AdvanceAll(); },
+               options_.default_servers}) {}
 
 void Gateway::Start() {
   poller_.Update();

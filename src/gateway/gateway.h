@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "gateway/connection.h"
@@ -26,7 +27,8 @@ struct GatewayOptions {
   std::vector<HostPort> listen{};  ///< Without host names.
   NodeEndpoint node{};
   std::shared_ptr<tls::ServerContext> tls{};
-  std::uint64_t first_start = 0;  ///< See ReadGate.
+  std::uint64_t first_start = 0;               ///< See ReadGate.
+  std::vector<std::string> default_servers{};  ///< See PollerEnvironment.
 };
 
 /// Confined to the loop. Stop the loop and the sender before you destroy it.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/os/loopback.h"
+#include "http/url.h"
 
 namespace almanac::gateway {
 namespace {
@@ -87,6 +88,19 @@ Result<GatewayOptions> PrepareGateway(server::NodeConfig config, const std::stri
                                  !its.tls_policy.min_version.ends_with("1.3");
   options.node.name = ParseHostPort(its.TcpAddress()).value_or(target).host;
   return options;
+}
+
+Result<std::vector<std::string>> ParseServerList(const std::string& list) {
+  std::vector<std::string> servers;
+  std::istringstream texts(list);
+  for (std::string text; std::getline(texts, text, ',');) {
+    const std::string& server = servers.emplace_back(http::TrimSpace(text));
+    if (!http::ParseHostPort(server) || !ParseFixedAddress(server)) {
+      return Fail(ErrorCode::kInvalid,
+                  "expected HOST:PORT for each server, as in meta1:8091,meta2:8091");
+    }
+  }
+  return servers;
 }
 
 Result<std::string> ResolveBindAddress(const server::NodeConfig& config) {

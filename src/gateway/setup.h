@@ -22,4 +22,7 @@ namespace almanac::gateway {
 /// The address that the node binds, in numbers, or ":PORT" if it binds all addresses.
 Result<std::string> ResolveBindAddress(const server::NodeConfig& config);
 
+/// Parses HOST:PORT addresses that are separated by commas. The list may be empty.
+[[nodiscard]] Result<std::vector<std::string>> ParseServerList(const std::string& list);
+
 }  // namespace almanac::gateway

@@ -59,10 +59,13 @@ void VerdictPoller::BeginRound() {
   const auto text = std::make_shared<Result<std::string>>();
   const std::string path = env_.config.meta_dir + "/client.json";
   const Task then = UnlessSuperseded([this, text, path] {
-    if (!*text) return PauseRound("cannot read the node's meta servers: " + text->error().message);
-    servers_ = http::JsonTexts(http::ParseJsonObject(**text), "MetaServers");
+    servers_ = http::JsonTexts(http::ParseJsonObject(text->value_or("")), "MetaServers");
     std::erase_if(servers_, [](const std::string& each) { return !ParseHostPort(each); });
-    if (servers_.empty()) return PauseRound(path + " names no meta server; run add-data");
+    if (servers_.empty()) servers_ = env_.default_servers;
+    if (servers_.empty()) {
+      return PauseRound(*text ? path + " names no meta server; run add-data"
+                              : "cannot read the node's meta servers: " + text->error().message);
+    }
     std::ranges::reverse(servers_);
     const auto leader = std::ranges::find(servers_, leader_);
     if (leader != servers_.end()) std::iter_swap(leader, servers_.end() - 1);
@@ -101,7 +104,7 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
   const boost::json::object body = http::ParseJsonObject(response ? response->body : "");
   verdict_id_ = response && response->status == 200 ? http::JsonText(body, "id") : "";
   if (verdict_id_.empty()) {
-    // A follower redirects. The token goes only to the servers in the node's own list.
+    // A follower redirects. The token goes only to the servers that this host names.
     if (!response) {
       failure_ = response.error().message;
     } else if (response->status / 100 != 3) {

@@ -30,6 +30,7 @@ struct PollerEnvironment {
   const server::NodeConfig& config;
   ReadGate& gate;
   Task on_verdict;
+  std::vector<std::string> default_servers{};  ///< They are asked while the node names none.
 };
 
 /// Confined to the loop.

@@ -22,7 +22,7 @@ constexpr auto kRows = std::to_array<Row>({
     {kDown, "down", "is down", "start it",
      {kReplica, kStandIn, kHeir, kSource, kDestination, kClients, kRead}},
     {kDetached, "detached", "has lost its list of meta servers", "run `add-data NODE`",
-     {kReplica, kStandIn, kDestination, kClients}},
+     {kReplica, kStandIn, kDestination, kClients, kRead}},
     {kHung, "hung", "is hung", "restart it",
      {kStandIn, kHeir, kSource, kDestination, kClients, kRead}},
     {kRefilling, "refilling", "lacks shards until it is refilled", kFollowStatus,

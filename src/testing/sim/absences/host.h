@@ -151,7 +151,12 @@ class Host {
           poller(
               {host.world_.clock(),
                [&host, this](Instant when, Task task) { host.RunAt(this, when, std::move(task)); },
-               sender, host.files_, host.config_, gate, [] {}}) {}
+               sender,
+               host.files_,
+               host.config_,
+               gate,
+               [] {},
+               {ServerAddress(1), ServerAddress(2), ServerAddress(3)}}) {}
 
     gateway::ReadGate gate;
     SimSender sender;
