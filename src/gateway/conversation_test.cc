@@ -59,7 +59,7 @@ class GatewayConversation : public ::testing::Test {
     shared_.gate.NoteFirstAnswer(clock_.Now());
   }
   void Judge(ReadVerdict verdict) {
-    shared_.gate.NoteVerdict(shared_.gate.start(), std::move(verdict), clock_.Now());
+    shared_.gate.NoteVerdict(shared_.gate.start(), std::move(verdict), clock_.Now(), clock_.Now());
   }
   Conversation& last() { return all_.back(); }
   /// Opens a connection, and returns what the node gets of `request`.
@@ -277,7 +277,7 @@ TEST_F(GatewayConversation, ACopyThatIsBehindIsRefusedOnlyIfOtherOwnersHaveEvery
 TEST_F(GatewayConversation, ReadsWaitTwoSecondsForAVerdictOnThisStart) {
   const std::string earlier = shared_.gate.start();
   RestartNode();
-  shared_.gate.NoteVerdict(earlier, {}, clock_.Now());
+  shared_.gate.NoteVerdict(earlier, {}, clock_.Now(), clock_.Now());
   clock_.Advance(kVerdictWaitMax - Duration(1));
   EXPECT_EQ(Open(ReadOf(21, "v")), "");
   clock_.Advance(Duration(1));

@@ -47,7 +47,6 @@ void NodeWatch::Advance() {
     log::Info("The data node answers", {{"node", node_.address.ToString()}});
     last_failure_.clear();
     gate.NoteFirstAnswer(loop_.clock().Now());
-    loop_.RunAt(loop_.clock().Now() + kVerdictWaitMax, on_change_);
     on_change_();
   }
 }

@@ -14,11 +14,16 @@
 
 #include "base/clock.h"
 #include "gateway/rules.h"
+#include "wire/gateway_protocol.h"
 
 namespace almanac::gateway {
 
-/// How long reads wait for a verdict, from the node's first answer.
+/// How long reads wait for a verdict. There is one such wait after the node's first answer, and one
+/// from the first read after a verdict has become overdue.
 inline constexpr std::chrono::seconds kVerdictWaitMax{2};
+/// The next verdict is overdue this long after the last one. Then either the servers are away, or
+/// this host has been, and may have missed writes.
+inline constexpr std::chrono::seconds kVerdictOverdue = 2 * wire::kReadVerdictHold;
 /// A verdict expires this long after the request for it. That covers an election.
 inline constexpr std::chrono::seconds kVerdictLife{20};
 
@@ -39,41 +44,55 @@ class ReadGate {
   [[nodiscard]] std::string start() const { return std::to_string(start_); }
 
   void NoteListening() { is_listening_ = true; }
-  void NoteFirstAnswer(Instant now) { answered_at_ = now; }
+  void NoteFirstAnswer(Instant now) {
+    has_answered_ = true;
+    BeginWaitIfOverdue(now);
+  }
   void NoteEnd() { *this = ReadGate(start_ + 1); }
   /// A verdict on an earlier start is ignored.
-  void NoteVerdict(const std::string& start_name, ReadVerdict verdict, Instant asked_at) {
+  void NoteVerdict(const std::string& start_name, ReadVerdict verdict, Instant asked_at,
+                   Instant now) {
     if (start_name != start()) return;
     verdict_ = std::move(verdict);
     expires_at_ = asked_at + kVerdictLife;
+    overdue_at_ = now + kVerdictOverdue;
+    wait_end_.reset();
   }
 
   [[nodiscard]] bool is_listening() const { return is_listening_; }
-  [[nodiscard]] bool has_answered() const { return answered_at_.has_value(); }
+  [[nodiscard]] bool has_answered() const { return has_answered_; }
+  /// The end of the wait for the next verdict, if that wait has begun. Admit() can begin it.
+  [[nodiscard]] std::optional<Instant> wait_end() const { return wait_end_; }
   /// Null if there is none, or it has expired.
   [[nodiscard]] const ReadVerdict* VerdictAt(Instant now) const {
     return now < expires_at_ ? &verdict_ : nullptr;
   }
 
-  [[nodiscard]] Admission Admit(const ReadRequest& request, Instant now) const {
+  [[nodiscard]] Admission Admit(const ReadRequest& request, Instant now) {
     if (!request.is_for_points) return Admission::kServe;
     if (!is_listening_) return Admission::kAbsent;
     const ReadVerdict* verdict = VerdictAt(now);
     if (verdict != nullptr && verdict->Refuses(request.shards)) {
-      return answered_at_ ? Admission::kBehind : Admission::kAbsent;
+      return has_answered_ ? Admission::kBehind : Admission::kAbsent;
     }
     // A node can take minutes to start, and the verdict can change meanwhile.
-    const bool waits =
-        !answered_at_ || (verdict == nullptr && now < *answered_at_ + kVerdictWaitMax);
-    return waits ? Admission::kHold : Admission::kServe;
+    if (!has_answered_) return Admission::kHold;
+    BeginWaitIfOverdue(now);
+    return wait_end_ > now ? Admission::kHold : Admission::kServe;
   }
 
  private:
+  void BeginWaitIfOverdue(Instant now) {
+    if (now >= overdue_at_ && !wait_end_) wait_end_ = now + kVerdictWaitMax;
+  }
+
   std::uint64_t start_;
   bool is_listening_ = false;
-  std::optional<Instant> answered_at_;
+  bool has_answered_ = false;
   ReadVerdict verdict_;
   Instant expires_at_ = Instant::min();
+  Instant overdue_at_ = Instant::min();
+  std::optional<Instant> wait_end_;
 };
 
 }  // namespace almanac::gateway

@@ -45,10 +45,12 @@ Task VerdictPoller::UnlessSuperseded(Task task) {
 void VerdictPoller::Update() {
   const ReadGate& gate = env_.gate;
   const bool is_new_start = std::exchange(start_, gate.start()) != gate.start();
-  const bool had_answered = std::exchange(has_node_answered_, gate.has_answered());
-  const bool reads_wait =
-      !had_answered && has_node_answered_ && gate.VerdictAt(env_.clock.Now()) == nullptr;
-  if (!is_new_start && !reads_wait) return;
+  const std::optional<Instant> wait_end = gate.wait_end();
+  if (std::exchange(wait_end_, wait_end) != wait_end && wait_end) {
+    env_.run_at(*wait_end, env_.on_change);
+  } else if (!is_new_start) {
+    return;
+  }
   is_hurried_ = true;
   BeginRound();
 }
@@ -116,14 +118,17 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
     return servers_.empty() ? PauseRound(failure_) : Ask();
   }
   leader_ = servers_.back();
+  const Instant now = env_.clock.Now();
+  // No request lasts this long, so the response has waited while this host was paused.
+  if (now > asked_at + wire::kReadVerdictHold + kVerdictTimeout) return BeginRound();
   is_hurried_ = false;
   if (!std::exchange(logged_failure_, "").empty())
     log::Info("Got a verdict", {{"leader", leader_}});
   env_.gate.NoteVerdict(start_, {SortedShardsIn(body, "behind"), SortedShardsIn(body, "covered")},
-                        asked_at);
+                        asked_at, now);
   // The pause bounds the load if two gateways claim one node, and end each other's requests.
   env_.run_at(asked_at + kBetweenPollRounds / 5, UnlessSuperseded([this] { Ask(); }));
-  env_.on_verdict();
+  env_.on_change();
 }
 
 void VerdictPoller::PauseRound(const std::string& why) {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,7 +30,7 @@ struct PollerEnvironment {
   FileSystem& files;
   const server::NodeConfig& config;
   ReadGate& gate;
-  Task on_verdict;
+  Task on_change;  ///< Runs after a verdict, and at the end of a wait for one.
   std::vector<std::string> default_servers{};  ///< They are asked while the node names none.
 };
 
@@ -38,7 +39,7 @@ class VerdictPoller {
  public:
   explicit VerdictPoller(PollerEnvironment env) : env_(std::move(env)) {}
 
-  /// Call it when the gate has changed. It asks at once for a start that has no verdict.
+  /// Call it when the gate may have changed. It asks at once for a new start, or if reads wait.
   void Update();
 
  private:
@@ -57,7 +58,7 @@ class VerdictPoller {
   std::string verdict_id_;
   std::string failure_;  ///< The most telling one of this round.
   std::string logged_failure_;
-  bool has_node_answered_ = false;
+  std::optional<Instant> wait_end_;
   bool is_hurried_ = false;  ///< Reads may be waiting for this round.
   std::uint64_t attempt_ = 0;
   WorkerPool reader_{"servers", 1, 4};  ///< The node's disk must not be able to stall the loop.
