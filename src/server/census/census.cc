@@ -33,6 +33,7 @@ constexpr std::chrono::milliseconds kStatusListedBy{1400};
 constexpr std::chrono::milliseconds kStatusReadBy{1900};
 constexpr std::chrono::milliseconds kStatusDoneBy{2250};
 constexpr seconds kActivityPatience{10};
+constexpr std::chrono::milliseconds kMeetingPatience{900};
 /// A node that responds to pings, but not to ListShards within this time, is busy.
 constexpr seconds kBusyAfter{2};
 /// A node busy for this long is hung. With kListingLife, a deadlock is reported within a minute.
@@ -97,7 +98,8 @@ Census::ReportResult Census::Outcome() const {
 void Census::ListEverything(Duration patience, Deadline deadline) {
   const auto list = [&] {
     const Instant now = env_.clock.Now();
-    AskNodes(true, now, std::min<Deadline>(deadline, now + patience));
+    AskNodes([](const Contact& /*contact*/) { return true; }, now,
+             std::min<Deadline>(deadline, now + patience));
     Publish();
   };
   list();
@@ -137,17 +139,17 @@ Census::ReportResult Census::RefreshActivity(Instant not_before, Urgency urgency
   return Outcome();
 }
 
-bool Census::FindEndedIncarnations() {
+bool Census::HasNewAbsence() {
   if (env_.clock.Now() < incarnation_check_due_) return false;
   incarnation_check_due_ = env_.clock.Now() + kIncarnationCheckInterval;
-  bool is_any_new = false;
   const std::lock_guard lock(mutex_);
-  for (const auto& [id, contact] : contacts_) {
-    if (contact->presence().has_left) continue;
-    contact->tracker = TrackerNow(*contact);
-    is_any_new = is_any_new || contact->presence().has_left;
-  }
-  return is_any_new;
+  return std::ranges::any_of(contacts_, [&](const auto& entry) {
+    const Contact& contact = *entry.second;
+    const DataNodeReport* seen = report_->Find(entry.first);
+    return seen != nullptr && seen->state != DataNodeState::kDown &&
+           (contact.has_responded == false ||
+            (!seen->presence.has_left && TrackerNow(contact).presence().has_left));
+  });
 }
 
 PresenceTracker Census::TrackerNow(const Contact& contact) const {
@@ -156,25 +158,36 @@ PresenceTracker Census::TrackerNow(const Contact& contact) const {
   return tracker;
 }
 
-bool Census::IsStarting(const Contact& contact) const {
-  return contact.listing && TrackerNow(contact).presence().AbsenceSince(
-                                contact.listing->asked_at) >= Certainty::kSuspected;
-}
-
-Certainty Census::AbsenceSince(const DataNodeReport& node,
-                               std::optional<std::uint64_t> gateway_start) const {
+Certainty Census::AbsenceSince(const DataNodeReport& node) const {
   const bool is_marked = RecordedEpoch(*env_.store.view()->cluster, node.node.id) != 0;
   const std::lock_guard lock(mutex_);
   const auto found = contacts_.find(node.node.id);
   if (found == contacts_.end() || found->second->node.tcp_address != node.node.tcp_address) {
     return node.listing ? Certainty::kSuspected : Certainty::kUnknown;
   }
-  PresenceTracker tracker = TrackerNow(*found->second);
-  if (gateway_start) tracker.NoteGatewayRequest(*gateway_start);
-  Presence presence = node.listing ? tracker.presence() : Presence();
+  Presence presence = TrackerNow(*found->second).presence();
   // The leader that has marked the disk has also checked the node. Without statistics, none can.
   presence.is_checked = node.presence.is_checked || is_marked || !env_.watches_activity;
   return presence.AbsenceSince(node.listing ? node.listing->asked_at : Instant::min());
+}
+
+void Census::NoteGatewayRequest(NodeId id, std::uint64_t start) {
+  const std::lock_guard lock(mutex_);
+  if (contacts_.contains(id)) contacts_[id]->tracker.NoteGatewayRequest(env_.clock.Now(), start);
+}
+
+void Census::Meet(NodeId id) {
+  const Deadline deadline = env_.clock.Now() + kMeetingPatience;
+  UpdateContacts();
+  {
+    const std::lock_guard lock(mutex_);
+    if (!contacts_.contains(id) || contacts_[id]->presence().is_checked) return;
+    contacts_[id]->is_added = true;
+  }
+  AskNodes([id](const Contact& contact) { return contact.node.id == id; }, Instant::min(),
+           deadline);
+  AskActivity(Instant::min(), Urgency::kSparing, deadline);
+  Publish();
 }
 
 void Census::NoteMembers(const std::vector<model::Node>& nodes) {
@@ -195,8 +208,7 @@ void Census::Tick() {
   const auto last = report();
   if (nodes.empty() && last->nodes.empty() && last->shards->total == 0) return;
   const Circumstances now{role(), nodes.size(), nodes.empty() ? NodeId() : nodes.back().id};
-  const bool has_restart = FindEndedIncarnations();
-  const bool has_changed = std::exchange(circumstances_, now) != now || has_restart;
+  const bool has_changed = std::exchange(circumstances_, now) != now || HasNewAbsence();
   if (!has_changed && env_.clock.Now() < due) return;
   next_round_ = Instant::max();
   const bool is_submitted = rounds_.Submit([this, has_changed] {
@@ -228,7 +240,8 @@ void Census::Stop() {
 void Census::BackgroundRound() {
   const Instant began = env_.clock.Now();
   const Deadline deadline = began + kRoundPatience;
-  AskNodes(false, is_hurried_.exchange(false) ? began : began - ListingLife(*report()), deadline);
+  AskNodes([this](const Contact& contact) { return IsKnown(contact); },
+           is_hurried_.exchange(false) ? began : began - ListingLife(*report()), deadline);
   AskActivity(Instant::min(), Urgency::kSparing, deadline);
   Publish();
 }
@@ -241,6 +254,7 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
   if (found == contacts_.end() || found->second->node.tcp_address != node.tcp_address) return out;
   Contact& contact = *found->second;
   const Instant now = env_.clock.Now();
+  out.presence = TrackerNow(contact).presence();
   if (is_receiving) contact.uploaded_at = now;
   if (!contact.has_responded.value_or(!env_.announcements.IsSilent(node.tcp_address))) {
     out.state = DataNodeState::kDown;
@@ -256,11 +270,11 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
     if (now - blocked >= kBusyAfter) out.state = DataNodeState::kBusy;
     out.is_hung = now - std::max(blocked, contact.uploaded_at.value_or(blocked)) >= kHungAfter;
     out.problem = out.is_hung ? "does not list its shards" : contact.listing_problem;
-    out.is_starting = !out.is_hung && IsStarting(contact);
+    out.is_starting = !out.is_hung && contact.listing &&
+                      out.presence.AbsenceSince(contact.listing->asked_at) >= Certainty::kSuspected;
     out.is_detached = contact.is_detached;
     contact.down_since.reset();
   }
-  out.presence = contact.presence();
   out.incarnation = contact.tracker.link();
   out.gateway_start = contact.tracker.gateway_start();
   out.certificate_expiry = env_.nodes.CertificateExpiry(node.tcp_address);

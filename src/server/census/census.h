@@ -65,8 +65,9 @@ struct CensusEnvironment {
 };
 
 /// Thread-safe. Any user can register any address, so background rounds contact only nodes that
-/// have responded before or have announced themselves, even with a refused token. A call that
-/// outlasts its round counts in a later one, and no node gets a second call of its kind meanwhile.
+/// an operator has added, or that have responded or announced themselves, even with a refused
+/// token. A call that outlasts its round counts in a later one, and no node gets a second call of
+/// its kind meanwhile.
 class Census {
  public:
   using ReportResult = Result<std::shared_ptr<const CensusReport>>;
@@ -82,8 +83,12 @@ class Census {
 
   /// Whether the node has been away since the listing in `node`. It looks at the link now, so it
   /// also knows what no report has yet. Never blocks.
-  [[nodiscard]] Certainty AbsenceSince(const DataNodeReport& node,
-                                       std::optional<std::uint64_t> gateway_start = {}) const;
+  [[nodiscard]] Certainty AbsenceSince(const DataNodeReport& node) const;
+  /// After a power cut, a gateway can report a new start before any connection has broken.
+  void NoteGatewayRequest(NodeId id, std::uint64_t start);
+  /// Links to a node that an operator has added, and checks it, without a wait for its first
+  /// announcement. Blocks for less than a second.
+  void Meet(NodeId id);
 
   // These three block, so call them on a worker. Simultaneous callers share their calls to the
   // nodes. kClosed after Stop().
@@ -109,6 +114,7 @@ class Census {
   /// The state and the results of this server's calls to one data node.
   struct Contact {
     model::Node node;
+    std::atomic<bool> is_added{false};  ///< Meet() was called for it.
     bool is_pinging = false;
     std::optional<Instant> listing_since;  ///< Set while ListShards is outstanding.
     std::optional<Instant> reading_since;  ///< The same for the statistics.
@@ -154,12 +160,11 @@ class Census {
   void Publish();
   /// Sets what follows from the listings and the metadata.
   void ClassifyShards(CensusReport* draft);
-  /// Whether a node's process has ended since the last call.
-  [[nodiscard]] bool FindEndedIncarnations();
+  /// Whether a node has left or gone down since the last report.
+  [[nodiscard]] bool HasNewAbsence();
   void NoteMembers(const std::vector<model::Node>& nodes);
-  /// These three need mutex_. The first returns the tracker after a look at the link.
+  /// These two need mutex_. The first returns the tracker after a look at the link.
   [[nodiscard]] PresenceTracker TrackerNow(const Contact& contact) const;
-  [[nodiscard]] bool IsStarting(const Contact& contact) const;
   [[nodiscard]] DataNodeReport Describe(const model::Node& node, bool is_receiving);
 
   // census_calls.cc
@@ -168,7 +173,8 @@ class Census {
   /// it. The caller must hold mutex_.
   [[nodiscard]] bool IsKnown(const Contact& contact) const;
   /// Pings the nodes, lists those with a listing from before `stale_before`, and waits for both.
-  void AskNodes(bool asks_strangers, Instant stale_before, Deadline deadline);
+  void AskNodes(const std::function<bool(const Contact&)>& is_asked, Instant stale_before,
+                Deadline deadline);
   /// Reads the statistics that are due, or were asked for before `not_before`, and waits for them.
   /// Returns whether it had any to wait for.
   bool AskActivity(Instant not_before, Urgency urgency, Deadline deadline);

@@ -72,19 +72,21 @@ void Census::UpdateContacts() {
 bool Census::IsKnown(const Contact& contact) const {
   const std::string& address = contact.node.tcp_address;
   // A node that has lost its list of meta servers announces nothing, but its disk was marked.
-  return contact.last_contact || RecordedEpoch(*env_.store.view()->cluster, contact.node.id) != 0 ||
+  return contact.is_added || contact.last_contact ||
+         RecordedEpoch(*env_.store.view()->cluster, contact.node.id) != 0 ||
          env_.announcements.Find(address) ||
          env_.announcements.Find(RefusalMark(address).tcp_address) ||
          env_.announcements.Find(RefusedPollMark(address).tcp_address);
 }
 
-void Census::AskNodes(bool asks_strangers, Instant stale_before, Deadline deadline) {
+void Census::AskNodes(const std::function<bool(const Contact&)>& is_asked, Instant stale_before,
+                      Deadline deadline) {
   const Instant began = env_.clock.Now();
   UpdateContacts();
   std::unique_lock lock(mutex_);
   std::vector<ContactPtr> awaited;
   for (const auto& [id, contact] : contacts_) {
-    if (asks_strangers || IsKnown(*contact)) awaited.push_back(contact);
+    if (is_asked(*contact)) awaited.push_back(contact);
   }
   std::set<ContactPtr> asked;
   // A call that began earlier can miss a change, so the node is asked again when it has ended.
@@ -107,8 +109,8 @@ void Census::AskNodes(bool asks_strangers, Instant stale_before, Deadline deadli
 
 datanode::Incarnation Census::Link(const Contact& contact) {
   const std::string& address = contact.node.tcp_address;
-  // Only a node that has announced itself is known to be a data node that keeps idle connections.
-  const bool is_data_node = env_.announcements.Find(address) ||
+  // Only a data node is known to keep idle connections.
+  const bool is_data_node = contact.is_added || env_.announcements.Find(address) ||
                             RecordedEpoch(*env_.store.view()->cluster, contact.node.id) != 0;
   return is_data_node ? env_.nodes.Link(address) : env_.nodes.IncarnationOf(address);
 }
@@ -173,7 +175,7 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   contact->is_detached = pinged && pinged->is_detached;
   const PresenceTracker before = contact->tracker;
   if (pinged) {
-    contact->tracker.NoteAnswer(listing->asked_at, incarnation, pinged->gateway_start);
+    contact->tracker.NoteAnswer(began, listing->asked_at, incarnation, pinged->gateway_start);
   } else {
     contact->tracker.NoteFailedPing();
   }

@@ -32,15 +32,19 @@ bool PresenceTracker::IsNewStart(std::optional<std::uint64_t> gateway_start) con
 }
 
 bool PresenceTracker::NeedsNewLink(std::optional<std::uint64_t> gateway_start) const {
-  return (has_failed_ping_ || IsNewStart(gateway_start)) && !presence_.has_left;
+  return (has_failed_ping_ || IsNewStart(gateway_start)) && !is_link_closed_;
 }
 
 void PresenceTracker::NoteLink(datanode::Incarnation present) {
-  if (link_ != datanode::Incarnation() && present != link_) presence_.has_left = true;
+  if (link_ != datanode::Incarnation() && present != link_)
+    presence_.has_left = is_link_closed_ = true;
 }
 
-void PresenceTracker::NoteGatewayRequest(std::uint64_t gateway_start) {
-  if (IsNewStart(gateway_start)) presence_.has_left = true;
+void PresenceTracker::NoteGatewayRequest(Instant now, std::uint64_t gateway_start) {
+  if (std::exchange(requested_start_, gateway_start) == gateway_start || !IsNewStart(gateway_start))
+    return;
+  new_start_at_ = now;
+  presence_.has_left = true;
 }
 
 void PresenceTracker::NoteRefusal(Instant time) {
@@ -48,15 +52,18 @@ void PresenceTracker::NoteRefusal(Instant time) {
   if (!has_statistics_) presence_.start = {.after = time, .refused_at = time};
 }
 
-void PresenceTracker::NoteAnswer(Instant time, datanode::Incarnation link,
+void PresenceTracker::NoteAnswer(Instant asked_at, Instant now, datanode::Incarnation link,
                                  std::optional<std::uint64_t> gateway_start) {
   if (std::exchange(has_failed_ping_, false) || IsNewStart(gateway_start))
-    presence_.returned_at = time;
+    presence_.returned_at = now;
   gateway_start_ = gateway_start;
-  if (link == datanode::Incarnation() || link == link_) return;
-  (linked_at_ ? presence_.returned_at : linked_at_) = time;
-  link_ = link;
-  presence_.has_left = false;
+  if (new_start_at_ <= asked_at || gateway_start == requested_start_) new_start_at_.reset();
+  if (link != datanode::Incarnation() && link != link_) {
+    (linked_at_ ? presence_.returned_at : linked_at_) = now;
+    link_ = link;
+    is_link_closed_ = false;
+  }
+  presence_.has_left = is_link_closed_ || new_start_at_;
 }
 
 void PresenceTracker::NoteStartTime(Instant asked_at, const datanode::NodeStatistics& statistics) {

@@ -92,10 +92,11 @@ class PresenceTracker {
   void NoteLink(datanode::Incarnation present);
   void NoteFailedPing() { has_failed_ping_ = true; }
   void NoteRefusal(Instant time);
-  void NoteAnswer(Instant time, datanode::Incarnation link,
+  /// For a ping that began at `asked_at`. `link` is the one that is open now, or 0.
+  void NoteAnswer(Instant asked_at, Instant now, datanode::Incarnation link,
                   std::optional<std::uint64_t> gateway_start);
   /// Notes the start that the node's gateway has named in a request of its own.
-  void NoteGatewayRequest(std::uint64_t gateway_start);
+  void NoteGatewayRequest(Instant now, std::uint64_t gateway_start);
   /// Also takes a failed reading. Returns whether the node's counters have begun anew.
   bool NoteStatistics(Instant asked_at, const datanode::NodeStatistics& statistics);
 
@@ -115,6 +116,10 @@ class PresenceTracker {
   datanode::Incarnation link_;
   std::optional<Instant> linked_at_;  ///< Of the first link.
   std::optional<std::uint64_t> gateway_start_;
+  std::optional<std::uint64_t> requested_start_;
+  /// When the gateway named a new start, unless a later ping has been answered.
+  std::optional<Instant> new_start_at_;
+  bool is_link_closed_ = false;
   bool has_failed_ping_ = false;
   std::optional<Counters> counters_;
 };

@@ -10,6 +10,7 @@
 namespace almanac::server {
 
 void VerdictDesk::Hold(VerdictRequest request) {
+  census_.NoteGatewayRequest(request.node, request.start);
   Held other{std::move(request), clock_.Now() + wire::kReadVerdictHold};
   if (const std::lock_guard lock(mutex_); !is_stopped_) std::swap(held_[other.request.node], other);
   if (other.request.done) {
@@ -40,8 +41,7 @@ void VerdictDesk::EndAll(const std::string& why) {
   for (const auto& [id, held] : ended) held.request.done(Fail(ErrorCode::kUnavailable, why));
 }
 
-void VerdictDesk::UpdateVerdicts(const CensusReport& report,
-                                 const std::map<NodeId, std::uint64_t>& starts) {
+void VerdictDesk::UpdateVerdicts(const CensusReport& report) {
   const auto cluster = store_.view()->cluster;
   const fitness::Judge judge(fitness::Evidence{report, *cluster, clock_.WallNow()});
   std::set<NodeId> unfit;
@@ -50,9 +50,7 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report,
   bool can_reuse = true;
   for (const DataNodeReport& node : report.nodes) {
     const NodeId id = node.node.id;
-    // After a power cut, the gateway can know of a new start before any connection has broken.
-    const Certainty absence = census_.AbsenceSince(
-        node, starts.contains(id) ? std::optional(starts.at(id)) : std::nullopt);
+    const Certainty absence = census_.AbsenceSince(node);
     const fitness::Conditions conditions = judge.OfNode(id);
     if (!IsFit(conditions, fitness::Purpose::kRead)) unfit.insert(id);
     if (MayHaveUnseenHandoff(report, node)) unchecked.insert(id);
@@ -84,7 +82,7 @@ void VerdictDesk::Answer() {
   for (const auto& [id, held] : held_) starts[id] = held.request.start;
   lock.unlock();
   const auto report = census_.report();
-  UpdateVerdicts(*report, starts);
+  UpdateVerdicts(*report);
   std::vector<Task> answers;
   lock.lock();
   for (const auto& [id, start] : starts) {

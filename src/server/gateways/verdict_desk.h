@@ -34,7 +34,7 @@ struct VerdictRequest {
 class VerdictDesk {
  public:
   /// The referenced objects must outlive the desk.
-  VerdictDesk(const store::Store& store, const Census& census, const Clock& clock)
+  VerdictDesk(const store::Store& store, Census& census, const Clock& clock)
       : store_(store), census_(census), clock_(clock) {}
 
   /// Never blocks. It ends an earlier request for the same node.
@@ -55,12 +55,12 @@ class VerdictDesk {
       std::tuple<std::shared_ptr<const ShardTally>, MetaIndex, std::set<NodeId>, std::set<NodeId>>;
 
   void Answer();
-  void UpdateVerdicts(const CensusReport& report, const std::map<NodeId, std::uint64_t>& starts);
+  void UpdateVerdicts(const CensusReport& report);
   [[nodiscard]] bool CanJudge(const CensusReport& report, NodeId id) const;
   void EndAll(const std::string& why);
 
   const store::Store& store_;
-  const Census& census_;
+  Census& census_;
   const Clock& clock_;
 
   Inputs inputs_;  ///< These two are confined to the worker.

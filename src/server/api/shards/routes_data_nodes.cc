@@ -43,13 +43,23 @@ void FailOperation(const CallPtr& call, const Error& error) {
   }
 }
 
-/// Tells the leader who is adding the node. If that fails, the event names the data node instead.
+/// Before the node is registered, notes who is adding it. Afterwards, the leader begins to watch
+/// it, so that it notices every later restart. Blocks.
+void ExpectHere(const CallPtr& call, const std::string& address) {
+  const ApiContext& context = call->context();
+  const auto node = context.data.nodes.FindByTcpAddress(address);
+  if (!node) return context.expected_nodes->Add(address, call->origin(), context.clock.Now());
+  if (context.member.leadership().is_serving) context.data.census.Meet(node->id);
+}
+
+/// If the leader is not reached, the event names the data node instead of the operator, and the
+/// leader watches the node only from its first announcement on.
 void ExpectAtLeader(const CallPtr& call, const std::string& address) {
   constexpr std::chrono::seconds kExpectTimeout{1};
   const ApiContext& context = call->context();
   if (context.store.view()->cluster->feature_level() < model::FeatureLevel::kEvents) return;
   if (!http::ParseHostPort(address)) return;
-  context.expected_nodes->Add(address, call->origin(), context.clock.Now());
+  ExpectHere(call, address);
   const std::string leader = context.member.LeaderAddress().http;
   if (leader.empty() || leader == context.member.options().http_address) return;
   (void)context.membership.peers.ExpectDataNode(leader, address, call->origin(),
@@ -138,6 +148,7 @@ void AddData(const CallPtr& call) {
     ExpectAtLeader(call, address);
     const auto added = call->context().data.nodes.Add(address);
     if (!added) return FailOperation(call, added.error());
+    if (added->warning.empty()) ExpectAtLeader(call, added->node.tcp_address);
     const std::string warning =
         added->warning.empty()
             ? call->context().data.shards.WarnOfStrays(added->node.id, added->node.tcp_address)
@@ -150,9 +161,10 @@ void AddData(const CallPtr& call) {
 void ExpectData(const CallPtr& call) {
   std::string address = call->Parameter("addr");
   if (!http::ParseHostPort(address)) return call->Fail(400, "addr must be host:port");
-  const ApiContext& context = call->context();
-  context.expected_nodes->Add(std::move(address), call->origin(), context.clock.Now());
-  call->Empty(204);
+  OnDataWorker(call, [call, address = std::move(address)] {
+    ExpectHere(call, address);
+    call->Empty(204);
+  });
 }
 
 void RemoveData(const CallPtr& call) {

@@ -86,6 +86,7 @@ class SimCluster {
       Commit(model::CreateDataNode{host.http(), host.tcp()});
       host.id = metadata()->public_state().data_nodes->nodes.back().id;
     }
+    running_.at(leader_)->census().Meet(host.id);
   }
 
   /// Creates a shard in a database of its own.
