@@ -116,7 +116,7 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
                [this](ShardId shard, NodeId node) { return adopter_.IsRefused(shard, node); },
                [&member = env.member] { return CensusRoleOf(member); },
                [this](NodeId node) { return jobs_.IsUploadingTo(node); },
-               WatchesActivity(env.shards)}),
+               WatchesActivity(env.shards), env.find_wrong_clocks, env.is_dns_failing}),
       verified_files_(rpc_, witness_, {env.shards.verify_rate, 0},
                       {.shared_bytes = kVerificationMemory}),
       deletes_({env.clock, [&member = env.member] { return member.leadership().is_serving; },

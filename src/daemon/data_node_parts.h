@@ -48,6 +48,9 @@ struct DataNodeEnvironment {
   std::function<server::DepartedHosts::Addresses(const std::string&)> look_up;
   const server::ShardsConfig& shards;
   Random& random;
+  /// These two are for the census.
+  std::function<std::map<NodeId, Duration>()> find_wrong_clocks;
+  std::function<bool(const std::string&)> is_dns_failing;
 };
 
 /// Thread-safe once made.

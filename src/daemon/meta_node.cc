@@ -115,6 +115,7 @@ struct MetaNode::Parts {
   server::UpgradeGate upgrade;
   ReadParts reads;
   server::Leases leases;
+  server::HostClockReader host_clocks;
   DataNodeParts data_nodes;
   server::VerdictDesk verdicts;
   server::JobStarter job_starter;
@@ -158,8 +159,16 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
       reads({store, membership.member(), peers, env.pools.questions, env.clock}, env.loops),
       leases(store, config.meta.lease_duration, env.clock,
              [this] { return data_nodes.census().report(); }),
-      data_nodes(config.meta, {store, membership.member(), announcements, env.data_nodes, env.clock,
-                               env.look_up, config.shards, env.random}),
+      host_clocks({store,
+                   membership.member(),
+                   [this](const model::Node& node) { return data_nodes.census().IsKnown(node); },
+                   {env.peers, options.scheme},
+                   {env.data_nodes, config.meta.data_use_tls ? "https" : "http"},
+                   env.clock}),
+      data_nodes(config.meta,
+                 {store, membership.member(), announcements, env.data_nodes, env.clock, env.look_up,
+                  config.shards, env.random, [this] { return FindWrongClocks(host_clocks.Read()); },
+                  env.is_dns_failing}),
       verdicts(store, data_nodes.census(), env.clock),
       job_starter({store, data_nodes.census(), data_nodes.jobs(), data_nodes.verifier(), env.clock,
                    config.shards.capacity_percent, data_nodes.connection_probe()}),
@@ -174,14 +183,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
                {env.data_nodes, config.meta.data_use_tls ? "https" : "http"},
                env.pools.own,
                config.meta.auth_enabled}),
-      expiries({store,
-                membership.member(),
-                announcements,
-                data_nodes.census(),
-                {env.peers, options.scheme},
-                {env.data_nodes, config.meta.data_use_tls ? "https" : "http"},
-                env.pools.own,
-                env.clock}),
+      expiries({store, data_nodes.census(), host_clocks, env.pools.own, env.clock}),
       gossip({[this] { return OwnAnnouncement(options, environment, servers); }, options.scheme,
               config.meta.gossip_frequency},
              {store, announcements, env.peers, credential, env.pools.own, env.clock, env.random}),

@@ -14,6 +14,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/log_queue.h"
+#include "base/os/dns_check.h"
 #include "base/os/posix_file_system.h"
 #include "base/os/socket.h"
 #include "base/random.h"
@@ -203,6 +204,7 @@ Status MetaServer::Parts::Compose(bool single_server, std::string version) {
                    .probe = Probe,
                    .look_up = AddressesOf,
                    .certificate_expiry = [this] { return CertificateExpiry(); },
+                   .is_dns_failing = IsDnsFailing,
                });
   const Status loaded = node->Load();
   is_composed.store(true, std::memory_order_release);

@@ -9,6 +9,7 @@
 
 #include "base/numbers.h"
 #include "datanode/diagnosis.h"
+#include "http/date.h"
 #include "http/json.h"
 #include "http/json_fields.h"
 #include "wire/gateway_protocol.h"
@@ -21,11 +22,12 @@ namespace json = boost::json;
 constexpr std::chrono::seconds kStatusTimeout{5};
 
 /// A node that is being added is also "disjoined" for a moment, but already has its servers.
-Pong PongOf(const http::ClientResponse& response) {
+Pong PongOf(const Clock& clock, const http::ClientResponse& response) {
   const json::object fields = http::ParseJsonObject(response.body);
   return Pong{http::JsonText(fields, "nodeStatus") == "disjoined" &&
                   http::JsonTexts(fields, "metaAddrs").empty(),
-              ParseUnsigned(response.headers.Get(wire::kGatewayHeader).value_or(""))};
+              ParseUnsigned(response.headers.Get(wire::kGatewayHeader).value_or("")),
+              http::DateOffset(response.headers, clock.WallNow()).value_or(Duration())};
 }
 
 }  // namespace
@@ -48,9 +50,12 @@ PingResult HttpDataNodeProbe::Ping(const std::string& address) {
     return {tl::unexpected(parsed.error())};
   const auto is_refused = std::make_shared<std::atomic<bool>>(false);
   const auto on_refusal = [is_refused] { *is_refused = true; };
-  Result<Pong> pong = FetchStatus(address, /*needs_own_connection=*/false, on_refusal).map(PongOf);
+  const auto pong_of = [this](const http::ClientResponse& response) {
+    return PongOf(clock_, response);
+  };
+  Result<Pong> pong = FetchStatus(address, /*needs_own_connection=*/false, on_refusal).map(pong_of);
   if (!pong || !pong->is_detached) return {std::move(pong), *is_refused};
-  return {FetchStatus(address, /*needs_own_connection=*/true).map(PongOf)};
+  return {FetchStatus(address, /*needs_own_connection=*/true).map(pong_of)};
 }
 
 Result<DataNodeStatus> HttpDataNodeProbe::GetStatus(const std::string& address) {

@@ -27,6 +27,7 @@ struct DataNodeStatus {
 struct Pong {
   bool is_detached = false;  ///< A data node that knows no meta server has responded.
   std::optional<std::uint64_t> gateway_start{};  ///< Set if the response came through a gateway.
+  Duration clock_offset{};  ///< The node's clock minus the caller's, to a second; 0 if unknown.
 };
 
 struct PingResult {

@@ -243,6 +243,7 @@ void Census::BackgroundRound() {
   AskNodes([this](const Contact& contact) { return IsKnown(contact); },
            is_hurried_.exchange(false) ? began : began - ListingLife(*report()), deadline);
   AskActivity(Instant::min(), Urgency::kSparing, deadline);
+  CompareClocks();
   Publish();
 }
 
@@ -273,8 +274,11 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
     out.is_starting = !out.is_hung && contact.listing &&
                       out.presence.AbsenceSince(contact.listing->asked_at) >= Certainty::kSuspected;
     out.is_detached = contact.is_detached;
+    out.clock_error = contact.clock_error;
     contact.down_since.reset();
   }
+  out.is_unresolved = contact.is_unresolved;
+  if (out.is_unresolved) out.problem = "DNS gives no answer for its name";
   out.incarnation = contact.tracker.link();
   out.gateway_start = contact.tracker.gateway_start();
   out.certificate_expiry = env_.nodes.CertificateExpiry(node.tcp_address);

@@ -62,6 +62,10 @@ struct CensusEnvironment {
   /// Whether a job of this server is uploading to the node. Must not block.
   std::function<bool(NodeId)> is_uploading = nullptr;
   bool watches_activity = false;  ///< The leader reads the statistics periodically.
+  /// Returns each DataNodeReport::clock_error that is not zero. Blocks for a few seconds at most.
+  std::function<std::map<NodeId, Duration>()> find_wrong_clocks = nullptr;
+  /// Whether DNS gives no answer for the host of this address. Blocks for a second at most.
+  std::function<bool(const std::string&)> is_dns_failing = nullptr;
 };
 
 /// Thread-safe. Any user can register any address, so background rounds contact only nodes that
@@ -84,6 +88,8 @@ class Census {
   /// Whether the node has been away since the listing in `node`. It looks at the link now, so it
   /// also knows what no report has yet. Never blocks.
   [[nodiscard]] Certainty AbsenceSince(const DataNodeReport& node) const;
+  /// Whether a data node has shown itself at the node's address. Any user can register any address.
+  [[nodiscard]] bool IsKnown(const model::Node& node) const;
   /// After a power cut, a gateway can report a new start before any connection has broken.
   void NoteGatewayRequest(NodeId id, std::uint64_t start);
   /// Links to a node that an operator has added, and checks it, without a wait for its first
@@ -130,6 +136,9 @@ class Census {
     bool is_unreadable = false;  ///< That read got no response.
     bool needs_listing = false;
     bool is_detached = false;
+    bool is_unresolved = false;
+    Duration clock_offset{};  ///< From this server's clock, at the last ping.
+    Duration clock_error{};
     PresenceTracker tracker;
     /// Hashes of the shards that the node owns now, and that it owned at its last listing.
     std::uint64_t ownership = 0;
@@ -183,6 +192,9 @@ class Census {
   /// Whether a node has returned since the contact's last read, which may have queued writes for
   /// it.
   [[nodiscard]] bool HasAnyReturnedSinceRead(const Contact& contact) const;
+  /// Reads the clocks of all hosts, but only if the pings show that one may be wrong.
+  void CompareClocks();
+  [[nodiscard]] bool IsDnsFailing(const Contact& contact) const;
   /// On threads of calls_ and reads_.
   void Ask(const ContactPtr& contact, Instant stale_before);
   void Read(const ContactPtr& contact, Instant not_before);

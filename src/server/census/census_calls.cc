@@ -79,6 +79,35 @@ bool Census::IsKnown(const Contact& contact) const {
          env_.announcements.Find(RefusedPollMark(address).tcp_address);
 }
 
+bool Census::IsKnown(const model::Node& node) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = contacts_.find(node.id);
+  if (found != contacts_.end() && found->second->node.tcp_address == node.tcp_address) {
+    return IsKnown(*found->second);
+  }
+  Contact stranger;
+  stranger.node = node;
+  return IsKnown(stranger);
+}
+
+bool Census::IsDnsFailing(const Contact& contact) const {
+  return env_.is_dns_failing && !is_stopped_ && env_.is_dns_failing(contact.node.tcp_address);
+}
+
+void Census::CompareClocks() {
+  std::unique_lock lock(mutex_);
+  // If two clocks differ by the limit, one of them is at least half as far from this server's.
+  const bool is_any_suspect = std::ranges::any_of(contacts_, [](const auto& entry) {
+    const Duration offset = entry.second->clock_offset;
+    return offset >= kClockErrorMax / 2 || offset <= -kClockErrorMax / 2;
+  });
+  lock.unlock();
+  std::map<NodeId, Duration> errors;
+  if (is_any_suspect && env_.find_wrong_clocks && !is_stopped_) errors = env_.find_wrong_clocks();
+  lock.lock();
+  for (const auto& [id, contact] : contacts_) contact->clock_error = errors[id];
+}
+
 void Census::AskNodes(const std::function<bool(const Contact&)>& is_asked, Instant stale_before,
                       Deadline deadline) {
   const Instant began = env_.clock.Now();
@@ -118,6 +147,8 @@ datanode::Incarnation Census::Link(const Contact& contact) {
 void Census::List(Contact& contact, std::shared_ptr<ShardListing> listing,
                   std::unique_lock<std::mutex>& lock) {
   const auto previous = contact.listing;
+  listing->follows_absence =
+      previous && contact.presence().AbsenceSince(previous->asked_at) >= Certainty::kSuspected;
   contact.listing_since = listing->asked_at;
   contact.needs_listing = false;
   contact.listed_ownership = contact.ownership;
@@ -130,7 +161,10 @@ void Census::List(Contact& contact, std::shared_ptr<ShardListing> listing,
                   "its address leads to data node " + std::to_string(stranger.value()));
   }
   if (listed) listing->Fill(contact.node.id, *listed->value, previous.get(), env_.clock.Now());
+  // A ping can still use its open connection while DNS fails.
+  const bool is_unresolved = !listed && IsDnsFailing(contact);
   lock.lock();
+  contact.is_unresolved = is_unresolved;
   contact.listing_since.reset();
   contact.listed_at = listing->asked_at;
   if (listed || listed.error().code != ErrorCode::kTimeout) {
@@ -156,6 +190,7 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   const Instant began = env_.clock.Now();
   const auto [pinged, is_refused] = env_.ping(contact->node.tcp_address);
   if (is_refused) NoteRefusal(*contact, began);
+  const bool is_unresolved = !pinged && !is_refused && IsDnsFailing(*contact);
   std::unique_lock lock(mutex_);
   const bool has_stale_link = pinged && TrackerNow(*contact).NeedsNewLink(pinged->gateway_start);
   lock.unlock();
@@ -172,12 +207,16 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   contact->has_ping_timed_out = !pinged && pinged.error().code == ErrorCode::kTimeout;
   contact->ping_problem = pinged ? "" : pinged.error().message;
   if (pinged) contact->last_contact = env_.clock.WallNow();
+  contact->clock_offset = pinged ? pinged->clock_offset : Duration();
   contact->is_detached = pinged && pinged->is_detached;
   const PresenceTracker before = contact->tracker;
   if (pinged) {
     contact->tracker.NoteAnswer(began, listing->asked_at, incarnation, pinged->gateway_start);
   } else {
     contact->tracker.NoteFailedPing();
+    // The node may have been running for as long as DNS failed.
+    if (std::exchange(contact->is_unresolved, is_unresolved) && !is_unresolved)
+      contact->down_since.reset();
   }
   // The last listing may come from an earlier process.
   if (contact->tracker.link() != before.link()) contact->needs_listing = true;

@@ -30,6 +30,10 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
                         .value_or(WallTime())
                         .unix_nanos});
     if (is_marker) continue;
+    ListedCopy& copy = copies.back();
+    copy.is_unreadable = copy.has_error || HistoryOfFiles(*cluster, node, shard).is_unloaded;
+    copy.stays_unreadable =
+        copy.is_unreadable && (follows_absence || (before != nullptr && before->is_unreadable));
     bytes += held.size_bytes;
     const model::ShardView known = model::FindShard(*cluster, shard);
     if (known && known.database->name == kMonitorDatabaseName) internal_bytes += held.size_bytes;

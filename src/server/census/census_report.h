@@ -37,6 +37,9 @@ using datanode::kMonitorDatabaseName;
 /// How long a write may take to create a shard on its other owners.
 inline constexpr std::chrono::seconds kFirstWriteSpread{1};
 
+/// A node whose clock is this far from those of most hosts gets no clients.
+inline constexpr Duration kClockErrorMax = std::chrono::hours(1);
+
 struct ListedCopy {
   ShardId shard;
   std::uint64_t bytes = 0;
@@ -45,6 +48,9 @@ struct ListedCopy {
   std::uint64_t version = 0;  ///< A hash that changes with each write, flush and compaction.
   bool is_hot = false;        ///< It has unflushed points or uncompacted files, so it will shrink.
   std::int64_t modified_at = 0;  ///< Unix nanoseconds, by the node's clock. 0: unknown.
+  bool is_unreadable = false;    ///< It has an error, or the node has opened it without its files.
+  /// It was also unreadable in the previous listing, or the node has just returned with it.
+  bool stays_unreadable = false;
 
   /// A job can create a copy with an empty write, which leaves a few bytes in its log.
   [[nodiscard]] bool has_points() const { return bytes > datanode::kBytesWithoutAPointMax; }
@@ -62,6 +68,7 @@ struct ShardListing {
   std::vector<ListedCopy> markers{};  ///< They are not in `copies`.
   /// The result of comparing `markers` with the disk that `cluster` records for the node.
   DiskFinding disk{};
+  bool follows_absence = false;  ///< The node has been away since its previous listing.
 
   [[nodiscard]] const ListedCopy* Find(ShardId shard) const;
   /// Whether it omits a shard that `node` owned, and that had points, at the time of the listing.
@@ -128,6 +135,9 @@ struct DataNodeReport {
   std::set<ShardId> recovered_writes{};
   /// Set if its last response to a ping came through a gateway; see wire::kGatewayHeader.
   std::optional<std::uint64_t> gateway_start{};
+  /// By how much its clock is ahead of most hosts. Zero unless it is off by kClockErrorMax or more.
+  Duration clock_error{};
+  bool is_unresolved = false;  ///< A call has failed, and DNS gives no answer for its name.
 
   /// Whether the last attempt to list its shards has succeeded, and no later one is overdue.
   [[nodiscard]] bool is_listed() const {
@@ -179,7 +189,8 @@ struct ShardStanding {
   /// The owners in `missing` that run on another disk, while a running owner has the shard's
   /// points.
   std::vector<NodeId> displaced{};
-  std::vector<NodeId> unindexed{};  ///< Owners whose index lacks series that their files have.
+  std::vector<NodeId> unindexed{};   ///< Owners whose index lacks series that their files have.
+  std::vector<NodeId> unreadable{};  ///< The owners in `missing` that cannot read their copies.
 };
 
 struct ShardFault {
@@ -217,8 +228,11 @@ struct ShardTally {
   std::size_t in_maintenance = 0;
   std::size_t unindexed = 0;
   std::map<NodeId, std::size_t> displaced{};  ///< By node: the counts of ShardStanding::displaced.
-  std::set<NodeId> outdated_listings{};       ///< The nodes of ShardStanding::unconfirmed.
+  std::set<NodeId> outdated_listings{};       ///< Nodes whose next listing decides a finding.
   std::vector<std::string> split{};           ///< The databases for which model::IsSplit() holds.
+  /// For each node with a copy that stays unreadable: the owners that have a replica of such a
+  /// shard.
+  std::map<NodeId, std::set<NodeId>> damaged{};
 };
 
 /// Immutable once published.

@@ -91,11 +91,13 @@ Conditions Judge::DeriveNodeConditions(const DataNodeReport& node) const {
   const Instant instant = census().taken_at;
   Conditions is = MarksOf(node.node.id);
   is.Set(kRefused, node.is_refused);
+  is.Set(kUnresolved, node.is_unresolved);
   if (node.state == DataNodeState::kDown) {
     is.Set(kJustDown, instant - node.down_since.value_or(instant) < kRebootTimeMax);
     return is.With({kDown});
   }
   is.Set(kDetached, node.is_detached);
+  is.Set(kWrongClock, node.clock_error != Duration());
   if (node.is_hung) return is.With({kHung});
   is.Set(kStarting, node.is_starting || node.node.id == evidence_.restarted);
   if (node.is_catching_up) is.Set(IsHeldForCatchUp(node, instant) ? kCatchingUp : kOverdue);
@@ -132,6 +134,7 @@ Conditions Judge::OfNode(NodeId id) const {
   Conditions is = node == nullptr ? MarksOf(id).With({kUnlisted})
                                   : nodes_[static_cast<std::size_t>(node - census().nodes.data())];
   is.Set(kRefilling, CountShardsToRefill(id) > 0);
+  is.Set(kDamaged, census().shards && census().shards->damaged.contains(id));
   return is;
 }
 

@@ -95,7 +95,7 @@ class Judge {
   [[nodiscard]] const model::ShardJob* LastRepairOf(ShardId shard) const;
 
   const Evidence evidence_;
-  std::vector<Conditions> nodes_;  ///< In the order of the census's nodes; without kRefilling.
+  std::vector<Conditions> nodes_;  ///< In the census's order; without kRefilling and kDamaged.
   std::set<std::pair<NodeId, ShardId>> queued_;
   std::set<std::string> claims_;
   // Computing these two requires a pass over the tasks of all jobs, so they are computed on first

@@ -7,6 +7,36 @@
 #include <utility>
 
 namespace almanac::server::fitness {
+namespace {
+
+void ExcuseClocksIfNoNodeIsLeft(std::vector<ReadinessFacts>& nodes) {
+  const auto can_take_clients = [](const ReadinessFacts& node) {
+    return IsFit(node.conditions.Without({Condition::kDamaged}), Purpose::kClients);
+  };
+  if (std::ranges::any_of(nodes, can_take_clients)) return;
+  for (ReadinessFacts& node : nodes) node.conditions.Set(Condition::kWrongClock, false);
+}
+
+/// A damaged node still answers rightly for all its other shards. So it keeps its clients, unless
+/// an owner of a sound copy is ready, and half of the nodes remain.
+void ExcuseDamageIfTooFewAreLeft(std::vector<ReadinessFacts>& nodes) {
+  std::set<NodeId> ready;
+  for (const ReadinessFacts& node : nodes) {
+    if (IsFit(node.conditions.Without({Condition::kDamaged}), Purpose::kClients))
+      ready.insert(node.node);
+  }
+  const auto is_ready = [&](NodeId id) { return ready.contains(id); };
+  for (ReadinessFacts& node : nodes) {
+    if (!node.conditions.Has(Condition::kDamaged) || !is_ready(node.node)) continue;
+    if (2 * (ready.size() - 1) >= nodes.size() && std::ranges::any_of(node.substitutes, is_ready)) {
+      ready.erase(node.node);
+    } else {
+      node.conditions.Set(Condition::kDamaged, false);
+    }
+  }
+}
+
+}  // namespace
 
 std::string_view Name(Readiness readiness) {
   using enum Readiness::Kind;
@@ -39,6 +69,8 @@ Readiness DecideReadiness(std::vector<ReadinessFacts> nodes, NodeId asked) {
   if (failing > 1 && 2 * failing >= nodes.size()) {
     for (ReadinessFacts& node : nodes) node.conditions.Set(Condition::kWritesFailing, false);
   }
+  ExcuseClocksIfNoNodeIsLeft(nodes);
+  ExcuseDamageIfTooFewAreLeft(nodes);
   const auto best = std::ranges::min_element(nodes, {}, [](const ReadinessFacts& node) {
     const Condition bar =
         FindBarringCondition(node.conditions, Purpose::kClients).value_or(kFirstCopyCondition);
@@ -58,6 +90,9 @@ Readiness ReadinessOf(const Judge& judge, NodeId asked) {
   std::vector<ReadinessFacts> nodes;
   for (const model::Node& node : judge.cluster().public_state().data_nodes->nodes) {
     nodes.push_back({node.id, judge.OfNode(node.id), judge.CountShardsToRefill(node.id)});
+    if (nodes.back().conditions.Has(Condition::kDamaged)) {
+      nodes.back().substitutes = judge.census().shards->damaged.at(node.id);
+    }
   }
   return DecideReadiness(std::move(nodes), asked);
 }

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -36,7 +37,8 @@ struct Readiness {
 struct ReadinessFacts {
   NodeId node;
   Conditions conditions{};
-  std::size_t lacking = 0;  ///< See Judge::CountShardsToRefill().
+  std::size_t lacking = 0;         ///< See Judge::CountShardsToRefill().
+  std::set<NodeId> substitutes{};  ///< See ShardTally::damaged.
 };
 
 /// `nodes` are all data nodes of the cluster. `asked` need not be one of them.

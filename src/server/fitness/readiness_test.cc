@@ -53,5 +53,35 @@ TEST(Readiness, KeepsTheBestRunningNodeIn) {
   EXPECT_EQ(Name(DecideReadiness({}, kFirst)), "last");
 }
 
+std::string ReasonsOf(const std::vector<ReadinessFacts>& nodes) {
+  std::string reasons;
+  for (const ReadinessFacts& node : nodes)
+    reasons.append(Name(DecideReadiness(nodes, node.node))).append(" ");
+  return reasons;
+}
+
+TEST(DamagedNode, LosesItsClientsOnlyToAReadyOwnerAndIfHalfOfTheNodesRemain) {
+  const auto damaged = [](std::uint64_t node, std::uint64_t substitute) {
+    return ReadinessFacts{NodeId(node), {Condition::kDamaged}, 0, {NodeId(substitute)}};
+  };
+  EXPECT_EQ(ReasonsOf({damaged(1, 2), {NodeId(2)}}), "damaged ok ");
+  EXPECT_EQ(ReasonsOf({damaged(1, 2), damaged(2, 1), {NodeId(3)}, {NodeId(4)}}),
+            "damaged ok ok ok ");
+  EXPECT_EQ(ReasonsOf({damaged(1, 3), damaged(2, 3), {NodeId(3)}}), "damaged ok ok ");
+  EXPECT_EQ(
+      ReasonsOf({damaged(1, 2), {NodeId(2), {Condition::kDraining}}, {NodeId(3)}, {NodeId(4)}}),
+      "ok draining ok ok ");
+  EXPECT_TRUE(IsFit({Condition::kDamaged}, Purpose::kService));
+}
+
+TEST(WrongClock, CostsTheClientsOnlyIfAnotherNodeCanTakeThem) {
+  const ReadinessFacts wrong{NodeId(1), {Condition::kWrongClock}};
+  EXPECT_EQ(ReasonsOf({wrong, {NodeId(2)}}), "wrong-clock ok ");
+  EXPECT_EQ(ReasonsOf({wrong, {NodeId(2), {Condition::kWrongClock}}}), "ok ok ");
+  EXPECT_EQ(ReasonsOf({wrong, {NodeId(2), {Condition::kCatchingUp}}}), "ok catching-up ");
+  EXPECT_EQ(ReasonsOf({wrong, {NodeId(2), {Condition::kDamaged}, 0, {NodeId(1)}}}),
+            "wrong-clock ok ");
+}
+
 }  // namespace
 }  // namespace almanac::server::fitness

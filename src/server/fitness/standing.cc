@@ -120,6 +120,19 @@ void CountStanding(const CensusReport& report, const ShardStanding& standing, Sh
   }
 }
 
+/// A copy is also unreadable for a moment while the node reopens it, so one listing proves nothing.
+void CountDamage(const CensusReport& report, ShardId shard, const ShardStanding& standing,
+                 ShardTally* tally) {
+  if (standing.replicas.empty()) return;
+  for (const NodeId node : standing.unreadable) {
+    if (report.Find(node)->listing->Find(shard)->stays_unreadable) {
+      tally->damaged[node].insert(standing.replicas.begin(), standing.replicas.end());
+    } else {
+      tally->outdated_listings.insert(node);
+    }
+  }
+}
+
 /// Whether TallyShards() would return the same tally for both reports.
 /// A new tally also makes the verifier update the notes, so it follows a change of missed writes.
 bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
@@ -146,6 +159,7 @@ ShardStanding Classify(const Judge& judge, const model::Shard& shard, std::uint3
   out.is_replicated = judged.copies.size() > 1;
   for (const JudgedCopy& copy : judged.copies) {
     OwnerListFor(copy.conditions, out).push_back(copy.id());
+    if (copy.conditions.Has(kUnreadable)) out.unreadable.push_back(copy.id());
     if (copy.conditions.Has(kUnconfirmed)) out.unconfirmed.push_back(copy.id());
     if (copy.conditions.Has(kDisplaced) && !copy.conditions.Has(kDown) &&
         IsServedWithout(judge, judged, copy)) {
@@ -171,6 +185,7 @@ ShardTally TallyShards(const CensusReport& report) {
                          const model::Shard& shard) {
     ShardStanding standing = Classify(judge, shard, policy.replica_n);
     CountStanding(report, standing, &tally);
+    CountDamage(report, shard.id, standing, &tally);
     if (standing.health == ShardHealth::kHealthy && standing.conflicts == 0 &&
         standing.problem.empty()) {
       return;

@@ -40,14 +40,14 @@ enum class Purpose : std::uint8_t {
   kRefillSource,      ///< kSource in a refill that an operator has asked for.
   kAutoRefillSource,  ///< kSource in an automatic refill.
   kMarker,    ///< kDestination, for a new disk marker, which an operator's marks do not prevent.
-  kService,   ///< kClients, apart from an operator's marks.
+  kService,   ///< kClients, apart from marks, and faults that outlast a restart.
   kOwnStop,   ///< kStop, apart from the conditions that keep every node from stopping.
   kAutoHeal,  ///< kGiveUp, where `heal-after` says how long a restart may take.
 };
 
 /// The conditions of a node come first, and also hold for each of its copies. A condition *bars* a
 /// purpose if it makes the node or copy unfit for it. Those that bar kClients are ordered by the
-/// harm to clients, the worst first.
+/// harm to clients, the worst first. The last two apply only if other nodes can take the clients.
 enum class Condition : std::uint8_t {
   kDown,
   kDetached,
@@ -58,7 +58,10 @@ enum class Condition : std::uint8_t {
   kStarting,
   kCatchingUp,
   kDraining,
+  kWrongClock,
+  kDamaged,
   kJustDown,
+  kUnresolved,
   kRefused,
   kOverdue,
   kWritesBlocked,

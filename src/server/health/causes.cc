@@ -28,6 +28,7 @@ struct NodeFault {
 
 constexpr auto kNodeFaults = std::to_array<NodeFault>({
     {"token-refused", {}, {}, true},
+    {"data-node-unresolved", "may be running, but DNS gives no answer for their names", {}, true},
     {"data-node-down", "are down",
      "start or restart them; only if they are lost permanently, restore their replicas with heal",
      true},
@@ -68,12 +69,14 @@ std::vector<NodeId> NodesOf(const HealthReason& reason, const CensusReport& cens
     return AbsentOwners(census, ShardHealth::kUnderReplicated);
   }
   const bool wants_refused = reason.code == "token-refused";
-  if (!wants_refused && reason.code != "data-node-down") return reason.nodes;
+  const bool wants_unresolved = reason.code == "data-node-unresolved";
+  if (!wants_refused && !wants_unresolved && reason.code != "data-node-down") return reason.nodes;
   std::vector<NodeId> nodes;
   for (const DataNodeReport& node : census.nodes) {
-    const bool is_down =
-        node.state == DataNodeState::kDown && !node.is_refused && !node.is_in_maintenance;
-    if (wants_refused ? node.is_refused : is_down) nodes.push_back(node.node.id);
+    const bool is_down = node.state == DataNodeState::kDown && !node.is_refused &&
+                         !node.is_in_maintenance && !node.is_unresolved;
+    if (wants_refused ? node.is_refused : wants_unresolved ? node.is_unresolved : is_down)
+      nodes.push_back(node.node.id);
   }
   return nodes;
 }

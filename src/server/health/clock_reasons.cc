@@ -27,7 +27,8 @@ struct SeenClock {
 std::vector<SeenClock> SeenClocks(const ClusterFacts& facts) {
   std::vector<SeenClock> clocks;
   for (const DataNodeReport& node : facts.health.census->nodes) {
-    if (node.state == DataNodeState::kDown || !node.activity) continue;
+    if (node.state == DataNodeState::kDown || !node.activity || node.clock_error != Duration())
+      continue;
     if (const auto offset = node.activity->clock_offset) {
       clocks.push_back({"data node " + node.node.tcp_address, *offset, {node.node.id}});
     }
@@ -44,6 +45,18 @@ std::vector<SeenClock> SeenClocks(const ClusterFacts& facts) {
   return clocks;
 }
 
+HealthReason ClockReason(const SeenClock& clock, Duration error) {
+  HealthReason reason{
+      Verdict::kDegraded, "clock-offset",
+      "the clock of " + clock.name + " is " +
+          FormatGoDuration(std::chrono::round<std::chrono::seconds>(std::chrono::abs(error))) +
+          (error > Duration() ? " ahead of" : " behind") + " the others",
+      "synchronize the clocks, for example with NTP; a data node whose clock is "
+      "ahead can reject current points, and tries to delete shard groups early"};
+  reason.nodes = clock.nodes;
+  return reason;
+}
+
 }  // namespace
 
 std::vector<HealthReason> ClockReasons(const ClusterFacts& facts) {
@@ -57,18 +70,17 @@ std::vector<HealthReason> ClockReasons(const ClusterFacts& facts) {
         });
       }).offset;
   std::vector<HealthReason> reasons;
-  for (const SeenClock& clock : clocks) {
-    const Duration error = std::chrono::abs(clock.offset - usual);
-    if (error <= kClockTolerance || reasons.size() == kClockReasonsMax) continue;
-    HealthReason reason{Verdict::kDegraded, "clock-offset",
-                        "the clock of " + clock.name + " is " +
-                            FormatGoDuration(std::chrono::round<std::chrono::seconds>(error)) +
-                            (clock.offset > usual ? " ahead of" : " behind") + " the others",
-                        "synchronize the clocks, for example with NTP; a data node whose clock is "
-                        "ahead can reject current points, and tries to delete shard groups early"};
-    reason.nodes = clock.nodes;
-    reasons.push_back(std::move(reason));
+  for (const DataNodeReport& node : facts.health.census->nodes) {
+    if (node.clock_error == Duration()) continue;
+    reasons.push_back(ClockReason({"data node " + node.node.tcp_address, {}, {node.node.id}},
+                                  std::clamp(node.clock_error, -kOffsetMax, kOffsetMax)));
+    reasons.back().text += ", so it gets no clients if another node can take them";
   }
+  for (const SeenClock& clock : clocks) {
+    const Duration error = clock.offset - usual;
+    if (std::chrono::abs(error) > kClockTolerance) reasons.push_back(ClockReason(clock, error));
+  }
+  reasons.resize(std::min(reasons.size(), kClockReasonsMax));
   return reasons;
 }
 

@@ -10,13 +10,10 @@
 #include "model/events/event.h"
 #include "model/lookups.h"
 #include "server/census/census.h"
-#include "server/membership/cluster_members.h"
 
 namespace almanac::server {
 namespace {
 
-/// A node sends one command for each expired group, and each new reading waits for silent hosts.
-constexpr std::chrono::seconds kHostClocksLife{5};
 constexpr std::chrono::seconds kRefusalReviewInterval{10};
 /// How long a warning lasts if no reading of the node's clock confirms or ends it.
 constexpr std::chrono::minutes kUnconfirmedRefusalLife{2};
@@ -36,57 +33,15 @@ std::optional<model::UnixNanos> FindExpiry(const model::Cluster& cluster,
 
 }  // namespace
 
-bool ExpiryGuard::IsKnown(const model::Node& node) const {
-  const auto report = env_.census.report();
-  const DataNodeReport* seen = report->Find(node.id);
-  return env_.announcements.Find(node.tcp_address) || (seen != nullptr && seen->last_contact) ||
-         RecordedEpoch(*env_.store.view()->cluster, node.id) != 0;
-}
-
-HostClocks ExpiryGuard::RecentClocks() {
-  const std::lock_guard turn(reading_);
-  if (env_.clock.Now() < clocks_valid_until_) return clocks_;
-  const auto cluster = env_.store.view()->cluster;
-  clocks_ = {};
-  // If this server's clock is the wrong one, every other host's certificate may look expired. The
-  // requests carry no secret, and a forged response cannot start a deletion.
-  constexpr bool kAnyCertificate = true;
-  std::vector<ClockRequest> requests;
-  for (const model::Member& member : MembersOf(*cluster)) {
-    requests.push_back({&env_.servers, member.http_address, "/live", kAnyCertificate});
-    if (env_.member.configuration().HasVoter(member.raft_id)) ++clocks_.voters;
-  }
-  std::vector<NodeId> nodes(requests.size());
-  for (const model::Node& node : cluster->public_state().data_nodes->nodes) {
-    if (!IsKnown(node)) continue;
-    requests.push_back({&env_.data_nodes, node.tcp_address, "/status", kAnyCertificate});
-    nodes.push_back(node.id);
-  }
-  const auto readings = ReadClocks(env_.clock, requests);
-  for (std::size_t i = 0; i < readings.size(); ++i) {
-    const std::optional<ClockReading>& reading = readings[i];
-    if (reading && nodes[i] != NodeId()) clocks_.data_nodes[nodes[i]] = *reading;
-    if (reading && nodes[i] == NodeId()) clocks_.servers.push_back(*reading);
-  }
-  // A single server need not be able to reach its own address.
-  if (clocks_.servers.empty() && clocks_.voters <= 1) {
-    clocks_.voters = 0;
-    if (clocks_.data_nodes.empty())
-      clocks_.servers = {{"", env_.clock.WallNow(), env_.clock.Now()}};
-  }
-  clocks_valid_until_ = env_.clock.Now() + kHostClocksLife;
-  return clocks_;
-}
-
 Status ExpiryGuard::Check(const model::DeleteShardGroup& command, const std::string& caller) {
-  const HostClocks clocks = RecentClocks();
+  const HostClocks clocks = env_.clocks.Read();
   // The policy may have changed while the clocks were read.
   const auto cluster = env_.store.view()->cluster;
   const std::optional<model::UnixNanos> expiry = FindExpiry(*cluster, command);
   const Instant now = env_.clock.Now();
   if (!expiry || HasExpiredForMostHosts(clocks, *expiry, now)) return {};
   // The reference's own tests use a data node's client to delete groups that never expire.
-  const auto is_known = [this](const model::Node& node) { return IsKnown(node); };
+  const auto is_known = [this](const model::Node& node) { return env_.census.IsKnown(node); };
   if (*expiry == model::kMaxTime &&
       std::ranges::none_of(cluster->public_state().data_nodes->nodes, is_known)) {
     return {};
@@ -133,7 +88,7 @@ void ExpiryGuard::Tick() {
 }
 
 void ExpiryGuard::ReviewRefusals() {
-  const HostClocks clocks = RecentClocks();
+  const HostClocks clocks = env_.clocks.Read();
   const Instant now = env_.clock.Now();
   const std::lock_guard lock(mutex_);
   for (auto& [name, refusal] : refusals_) {

@@ -5,7 +5,7 @@
 // by its own clock, and a group that one node deletes is deleted on all. If its command is refused,
 // the node keeps its files, and tries again at its next check.
 //
-// Layer: server/health. The decision is in expiry_vote.h.
+// Layer: server/health. The decision is in host_clocks.h.
 #pragma once
 
 #include <map>
@@ -15,12 +15,9 @@
 #include <vector>
 
 #include "base/os/thread.h"
-#include "base/os/waiting.h"
 #include "model/commands.h"
-#include "server/announcements/announcement_table.h"
-#include "server/health/expiry_vote.h"
 #include "server/health/health.h"
-#include "server/membership/member.h"
+#include "server/health/host_clocks.h"
 #include "store/store.h"
 
 namespace almanac::server {
@@ -30,11 +27,8 @@ class Census;
 /// Borrowed. The pool must be stopped before the ExpiryGuard is destroyed.
 struct ExpiryGuardEnvironment {
   const store::Store& store;
-  const Member& member;
-  const AnnouncementTable& announcements;
   const Census& census;
-  ClockSource servers;
-  ClockSource data_nodes;
+  HostClockReader& clocks;
   WorkerPool& pool;
   const Clock& clock;
 };
@@ -60,18 +54,11 @@ class ExpiryGuard {
     Instant confirmed_at;
   };
 
-  /// Whether a data node has shown itself at that address. Any user can register any address.
-  [[nodiscard]] bool IsKnown(const model::Node& node) const;
-  /// These two block. Callers within a few seconds share one reading.
-  [[nodiscard]] HostClocks RecentClocks();
+  /// Blocks.
   void ReviewRefusals();
   void NoteRefusal(const HostClocks& clocks, const std::string& caller, Refusal refusal);
 
   const ExpiryGuardEnvironment env_;
-
-  WaitableMutex reading_;  ///< Guards the next two.
-  HostClocks clocks_;
-  Instant clocks_valid_until_ = Instant::min();
 
   mutable std::mutex mutex_;                 ///< Leaf; guards the next two.
   std::map<std::string, Refusal> refusals_;  ///< By the node's name in the warning.

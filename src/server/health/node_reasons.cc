@@ -109,6 +109,12 @@ void AddListing(const ClusterFacts& facts, const DataNodeReport& node, fitness::
                 bool is_leader, NodeReasonList* out) {
   const CensusReport& census = *facts.health.census;
   const NodeId id = node.node.id;
+  if (is.Has(kUnresolved)) {
+    return out->Add(id, {.code = "data-node-unresolved",
+                         .text = DataNodeName(node) + " may be running, but " + node.problem,
+                         .advice = "repair the name server that the meta servers use, or add the "
+                                   "cluster's names to /etc/hosts on every host"});
+  }
   if (is.Has(kDown)) {
     if (!is.HasAny({kRefused, kMaintenance})) out->Add(id, DownNodeReason(census, node, is));
     return;

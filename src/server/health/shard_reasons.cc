@@ -231,10 +231,14 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   };
   const std::string refused = DownNodesText(report, true);
   const std::string down = DownNodesText(report, false) + refused;
-  const char* fix_tokens = "correct the cluster token of the nodes that are refused";
+  // It is set if nodes that count as down may be running.
+  const char* first_step = nullptr;
+  if (std::ranges::any_of(report.nodes, &DataNodeReport::is_unresolved))
+    first_step = "repair DNS first";
+  if (!refused.empty()) first_step = "correct the cluster token of the nodes that are refused";
   add(tally.unavailable, "shards-unavailable",
       "no readable replica" + down + (report.cluster ? OtherDisksText(*report.cluster) : ""),
-      !refused.empty() ? fix_tokens
+      first_step != nullptr ? first_step
       : tally.unavailable > 0 && MayOwnerReturn(report)
           ? "start the owners, or check their logs for shards that failed to open"
           : "start the owners, or check their logs for shards that failed to open; if "
@@ -255,11 +259,11 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   const bool is_explained = tally.under_replicated == tally.explained;
   add(is_explained ? 0 : tally.under_replicated, "shards-under-replicated",
       "fewer replicas than the replication factor" + down,
-      !refused.empty() ? fix_tokens
-      : down.empty()   ? "restore the replicas"
+      first_step != nullptr ? first_step
+      : down.empty()        ? "restore the replicas"
                      : "start the data nodes that are down; if they are lost, restore the replicas",
-      refused.empty() ? "influxd-ctl heal" : nullptr);
-  if (down.empty() && !is_explained && tally.under_replicated > 0) {
+      first_step == nullptr ? "influxd-ctl heal" : nullptr);
+  if (down.empty() && first_step == nullptr && !is_explained && tally.under_replicated > 0) {
     AdviseOnMissingReplicas(report, &reasons.back());
   }
   add(tally.incomplete, "replicas-incomplete", "a replica that lacks points, so queries miss them",

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/health/expiry_vote.h"
+#include "server/health/clock_votes.h"
 
 #include <gtest/gtest.h>
 
@@ -46,6 +46,22 @@ TEST(ExpiryVote, AReadingAgesAndHasFiveMinutesOfTolerance) {
   const HostClocks clocks{{{"a", shown, read_at}}, 1};
   EXPECT_FALSE(HasExpiredForMostHosts(clocks, kVotedExpiry, read_at + std::chrono::seconds(59)));
   EXPECT_TRUE(HasExpiredForMostHosts(clocks, kVotedExpiry, read_at + std::chrono::seconds(61)));
+}
+
+TEST(WrongClocks, AreAnHourOffMostHostsAndATieNamesNone) {
+  using std::chrono::minutes;
+  const auto at = [](const char* host, int time) {
+    return ClockReading{host, {Duration(minutes(time)).count()}};
+  };
+  HostClocks clocks{
+      {at("a", 1000), at("b", 940)}, 3, {{NodeId(1), at("a", 1000)}, {NodeId(2), at("b", 940)}}};
+  EXPECT_TRUE(FindWrongClocks(clocks).empty());
+  clocks.servers.push_back(at("c", 941));
+  EXPECT_TRUE(FindWrongClocks(clocks).empty());
+  clocks.servers.back() = at("c", 939);
+  EXPECT_EQ(FindWrongClocks(clocks), (std::map<NodeId, Duration>{{NodeId(1), minutes(60)}}));
+  clocks.servers.back() = at("c", 1001);
+  EXPECT_EQ(FindWrongClocks(clocks), (std::map<NodeId, Duration>{{NodeId(2), minutes(-60)}}));
 }
 
 }  // namespace
