@@ -38,6 +38,8 @@ struct QueryRunner {
   std::int64_t expired_until = 0;
   std::int64_t granted_at = 0;  ///< The time of its last request, or 0 if that was not granted.
   std::int64_t period = 0;      ///< The usual nanoseconds between its requests, or 0 if unknown.
+  /// Not 0 if it has held the lease with a clock that was far ahead: when that was first seen.
+  std::int64_t ahead_since = 0;
   friend bool operator==(const QueryRunner&, const QueryRunner&) = default;
 };
 

@@ -59,6 +59,8 @@ Digest StateDigest(const Leases& leases) {
       for (const std::int64_t time : {runner.last_run, runner.granted_until, runner.started}) {
         builder.Add(static_cast<std::uint64_t>(time));
       }
+      if (runner.ahead_since != 0)
+        builder.Add("ahead").Add(static_cast<std::uint64_t>(runner.ahead_since));
       if (runner.expired_until == 0 && runner.granted_at == 0 && runner.period == 0) continue;
       for (const std::int64_t time : {runner.expired_until, runner.granted_at, runner.period}) {
         builder.Add(static_cast<std::uint64_t>(time));

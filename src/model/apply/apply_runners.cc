@@ -90,7 +90,7 @@ Outcome ApplyTo(Draft& draft, const GrantQueries& command, const EntryContext& e
       place->is_unsafe = stored.is_unsafe;
       place->expired_until = stored.expired_until;
       if (draft.internal.feature_level < FeatureLevel::kTurns)
-        place->granted_at = place->period = 0;
+        place->granted_at = place->period = place->ahead_since = 0;
     }
     std::erase_if(runners, [&](const QueryRunner& runner) {
       return FindDataNode(draft.state, runner.node) == nullptr;

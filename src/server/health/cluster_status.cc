@@ -135,7 +135,17 @@ std::size_t ExcuseServers(const ClusterFacts& facts, HealthFacts* health) {
 
 /// Adds a note, or a warning if no node runs the continuous queries.
 void AddUnsafeQueriers(const ClusterFacts& facts, ClusterStatus* status) {
-  const auto& [nodes, stopped_since] = facts.unsafe_queriers;
+  const auto& [nodes, stopped_since, ahead] = facts.unsafe_queriers;
+  if (const DataNodeReport* holder = ahead ? facts.health.census->Find(ahead->node) : nullptr;
+      ahead && holder != nullptr) {
+    status->reasons.push_back(
+        {.code = "continuous-queries-ahead",
+         .text = "data node " + holder->node.tcp_address +
+                 " has run the continuous queries with a clock that was ahead, and no other node "
+                 "can take them over",
+         .advice = "correct its clock, restart it, and then recompute the results since " +
+                   FormatGoTime(ahead->since)});
+  }
   if (nodes.empty()) return;
   const WallTime last_run = stopped_since.value_or(WallTime());
   const RestartAdvice advice = AdviseRestart(fitness::Judge(*facts.health.census), nodes,

@@ -199,7 +199,8 @@ void Leases::AcquireQuerier(NodeId owner, Done done) {
                             step.excuses_expiry};
   if (view->cluster->feature_level() < model::FeatureLevel::kTurns) {
     grant.excuses_expiry = false;
-    for (model::QueryRunner& record : grant.runners) record.granted_at = record.period = 0;
+    for (model::QueryRunner& record : grant.runners)
+      record.granted_at = record.period = record.ahead_since = 0;
   }
   Order(grant, std::move(name), owner, std::move(done));
 }

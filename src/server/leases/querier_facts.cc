@@ -135,7 +135,8 @@ QuerierFacts GatherQuerierFacts(const fitness::Judge& judge) {
         conditions.Has(fitness::Condition::kDraining),
         may_run && LacksSources(judge, facts.queries, *former),
         Duration(judge.census().TimeOn(id, judge.now()).unix_nanos - judge.now().unix_nanos),
-        may_run && HasExpiringSources(cluster, facts.queries, *former, judge.now())};
+        may_run && HasExpiringSources(cluster, facts.queries, *former, judge.now()),
+        node.clock_error > Duration()};
   }
   if (lease != nullptr && model::WasRemoved(cluster.public_state(), lease->owner)) {
     facts.nodes[lease->owner] = {.state = QuerierState::kDown,

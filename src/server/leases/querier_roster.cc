@@ -65,10 +65,12 @@ std::int64_t QuerierRoster::LastRunOf(const QuerierSituation& at, NodeId node) c
 std::optional<model::QueryRunner> QuerierRoster::NoteGrant(const QuerierSituation& at,
                                                            NodeId node) {
   const std::int64_t now = at.wall_now.unix_nanos;
-  const model::QueryRunner next{node, LastRunOf(at, node), ClampedSum(now, at.lease.duration),
-                                at.facts.Of(node).presence.start.shown};
+  model::QueryRunner next{node, LastRunOf(at, node), ClampedSum(now, at.lease.duration),
+                          at.facts.Of(node).presence.start.shown};
+  next.ahead_since = AheadSince(at, node);
   const model::QueryRunner* record = RecordOf(at, node);
   const bool is_covered = record != nullptr && !record->is_unsafe &&
+                          record->ahead_since == next.ahead_since &&
                           record->granted_until <= next.granted_until &&
                           record->granted_until > ClampedSum(now, at.lease.duration / 2);
   Requests& its = nodes_[node];
@@ -90,9 +92,19 @@ const model::QueryRunner* QuerierRoster::RecordOf(const QuerierSituation& at, No
 std::optional<model::QueryRunner> QuerierRoster::FinalRecordOf(const QuerierSituation& at,
                                                                NodeId node) const {
   const model::QueryRunner* record = RecordOf(at, node);
-  if (record == nullptr || !WasGranted(node)) return std::nullopt;
-  return model::QueryRunner{node, LastRunOf(at, node), Of(node).granted_wall.unix_nanos,
-                            record->started};
+  const std::int64_t ahead_since = AheadSince(at, node);
+  if (record == nullptr || (!WasGranted(node) && ahead_since == 0)) return std::nullopt;
+  const std::int64_t granted_until =
+      WasGranted(node) ? Of(node).granted_wall.unix_nanos : record->granted_until;
+  model::QueryRunner last{node, LastRunOf(at, node), granted_until, record->started};
+  last.ahead_since = ahead_since;
+  return last;
+}
+
+std::int64_t QuerierRoster::AheadSince(const QuerierSituation& at, NodeId node) const {
+  const model::QueryRunner* record = RecordOf(at, node);
+  if (record != nullptr && record->ahead_since != 0) return record->ahead_since;
+  return at.facts.Of(node).is_ahead ? at.wall_now.unix_nanos : 0;
 }
 
 std::optional<WallTime> QuerierRoster::RememberedRun(const QuerierSituation& at,

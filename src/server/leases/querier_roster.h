@@ -38,6 +38,9 @@ class QuerierRoster {
   /// Returns nothing if the node is not known to have run since its start.
   [[nodiscard]] std::optional<WallTime> RememberedRun(const QuerierSituation& at,
                                                       NodeId node) const;
+  /// Not 0 if the node's clock is ahead, or was so while it held the lease: since when that is
+  /// known.
+  [[nodiscard]] std::int64_t AheadSince(const QuerierSituation& at, NodeId node) const;
   /// Whether the node's last request was granted, so that it may still be running the queries.
   [[nodiscard]] bool MayBeRunning(NodeId node) const { return Of(node).may_be_running; }
   [[nodiscard]] bool WasGranted(NodeId node) const { return Of(node).granted_at.has_value(); }

@@ -111,10 +111,17 @@ bool QuerierRule::IsBetweenRuns(const QuerierSituation& at, NodeId node) const {
          turns_.IsRegular(at, node) && !IsUnsafe(at, node);
 }
 
+bool QuerierRule::MustYield(const QuerierSituation& at) const {
+  if (roster_.AheadSince(at, at.lease.owner) == 0) return false;
+  const std::optional<NodeId> successor = Successor(at, {});
+  return successor && roster_.AheadSince(at, *successor) == 0 &&
+         roster_.LastRequest(at, *successor);
+}
+
 bool QuerierRule::IsHolderGone(const QuerierSituation& at) const {
   const QuerierNode holder = at.facts.Of(at.lease.owner);
   const bool has_ended = holder.presence.HasEndedSince(HolderActiveAt(at));
-  return (has_ended && IsDownOrReturning(holder)) || IsUnsafe(at, at.lease.owner);
+  return (has_ended && IsDownOrReturning(holder)) || IsUnsafe(at, at.lease.owner) || MustYield(at);
 }
 
 bool QuerierRule::IsHolderAwaited(const QuerierSituation& at) const {
@@ -161,6 +168,8 @@ QuerierStep QuerierRule::EndGap(const QuerierSituation& at, NodeId node) {
   QuerierStep step = PassTo(at, node);
   const bool is_interrupted = handover_ && !handover_->has_predecessor_run;
   step.idle_since = is_interrupted ? handover_->last_run : LastRun(at).wall;
+  const model::QueryRunner* previous = at.lease.FindRunner(at.lease.owner);
+  if (previous != nullptr && previous->ahead_since != 0) step.idle_since = {previous->ahead_since};
   if (remembered && node != at.lease.owner) {
     step.recomputes_since = at.facts.FirstResultAfter(*remembered);
   }
@@ -191,6 +200,7 @@ QuerierStep QuerierRule::AnswerOtherNode(const QuerierSituation& at, NodeId aske
 QuerierStep QuerierRule::AnswerHolder(const QuerierSituation& at) {
   const NodeId holder = at.lease.owner;
   is_catching_up_ = false;
+  if (MustYield(at)) return {StepKind::kRefuse};
   // The census will soon know whether the holder has restarted, and what it has missed.
   if (roster_.HasJustReturned(at, holder)) return {StepKind::kPause};
   // A holder that the leader cannot reach probably gets no writes either, as without its gateway.
@@ -277,7 +287,8 @@ std::optional<NodeId> QuerierRule::Successor(const QuerierSituation& at, Duratio
   // The successor of an interrupted handover has already noted the time, so it comes first.
   // A former holder is the last choice, because it would also recompute the results of points that
   // a user has deleted. An owner of the shards needs no pause when another node stops.
-  using Rank = std::tuple<bool, bool, bool, bool, std::size_t, std::int64_t, Duration, NodeId>;
+  using Rank =
+      std::tuple<bool, bool, bool, bool, bool, std::size_t, std::int64_t, Duration, NodeId>;
   std::optional<Rank> best;
   for (const auto& [id, node] : at.facts.nodes) {
     if (id == at.lease.owner || !node.is_ready() || MayOverwrite(at, id) ||
@@ -286,7 +297,8 @@ std::optional<NodeId> QuerierRule::Successor(const QuerierSituation& at, Duratio
     }
     const std::optional<WallTime> remembered = roster_.RememberedRun(at, id);
     const std::optional<Instant> asked_at = roster_.LastRequest(at, id);
-    const Rank rank{node.is_draining,
+    const Rank rank{roster_.AheadSince(at, id) != 0,
+                    node.is_draining,
                     !handover_ || handover_->to != id,
                     remembered.has_value(),
                     !asked_at,
@@ -301,6 +313,8 @@ std::optional<NodeId> QuerierRule::Successor(const QuerierSituation& at, Duratio
 
 std::optional<NodeId> QuerierRule::PlannedSuccessor(const QuerierSituation& at) const {
   const std::optional<NodeId> best = Successor(at, Duration(at.lease.duration));
+  // Such a node would compute nothing, and would yield the lease again.
+  if (best && roster_.AheadSince(at, *best) != 0) return std::nullopt;
   // Two draining nodes would hand the lease back and forth.
   const bool is_pointless =
       best && at.facts.Of(*best).is_draining && !at.facts.Of(at.lease.owner).is_in_maintenance;
@@ -320,6 +334,10 @@ std::optional<Recomputation> QuerierRule::FindRecomputation(const QuerierSituati
 UnsafeQueriers QuerierRule::FindUnsafe(const QuerierSituation& at) const {
   UnsafeQueriers found;
   bool can_continue = !IsVacant(at);
+  if (const std::int64_t since = roster_.AheadSince(at, at.lease.owner);
+      since != 0 && can_continue) {
+    found.ahead = {at.lease.owner, at.facts.FirstResultAfter({since})};
+  }
   for (const auto& [id, node] : at.facts.nodes) {
     if (node.state == QuerierState::kDown) continue;
     if (!IsUnsafe(at, id)) {

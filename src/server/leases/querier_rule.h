@@ -38,6 +38,9 @@
 // - On Thursday, B crashes, and C takes over. Without C, no node would run the queries until A or B
 //   has restarted, because a gap can be recomputed and an overwritten result cannot.
 //
+// A node that has run with a clock that was far *ahead* remembers a run in the future, and computes
+// nothing until then. It yields the lease, and is the last choice until it restarts.
+//
 // If the nodes ask more rarely than the lease lasts, several can take turns. Expiry makes none of
 // them unsafe while it is *regular*, which querier_turns.h defines.
 #pragma once
@@ -88,6 +91,8 @@ struct UnsafeQueriers {
   std::vector<NodeId> nodes{};  ///< The unsafe nodes that are not down.
   /// Set if only these nodes ask for the lease: the time of the last run of any node.
   std::optional<WallTime> stopped_since{};
+  /// Set if the holder has run ahead and has no successor: since when results can be missing.
+  std::optional<Recomputation> ahead{};
 };
 
 /// How stopping a data node that is in maintenance or draining would affect the continuous queries.
@@ -168,7 +173,9 @@ class QuerierRule {
   /// The same, except that expiry does not count while the node is regular.
   [[nodiscard]] bool IsUnsafe(const QuerierSituation& at, NodeId node) const;
   [[nodiscard]] bool IsBetweenRuns(const QuerierSituation& at, NodeId node) const;
-  /// Whether the holder is unsafe, or its process is known to have ended.
+  /// Whether the holder has run ahead, and a node that has not asks for the lease.
+  [[nodiscard]] bool MustYield(const QuerierSituation& at) const;
+  /// Whether the holder is unsafe or must yield, or its process is known to have ended.
   [[nodiscard]] bool IsHolderGone(const QuerierSituation& at) const;
   /// Whether the holder keeps the lease although it has expired.
   [[nodiscard]] bool IsHolderAwaited(const QuerierSituation& at) const;

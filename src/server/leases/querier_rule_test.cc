@@ -244,6 +244,30 @@ TEST(QuerierRule, AHolderThatWasCutOffForLongCanBecomeUnsafe) {
   EXPECT_TRUE(world.unsafe().stopped_since);
 }
 
+TEST(QuerierRule, AHolderThatRanAheadYieldsAndIsTheLastChoiceUntilItRestarts) {
+  QuerierWorld world({kNodeA, kNodeB, kNodeC});
+  const auto holder_later = [&] {
+    world.Run(seconds(20));
+    return world.lease().owner;
+  };
+  world.Silence(kNodeC);
+  ASSERT_EQ(holder_later(), kNodeA);
+  world.facts.nodes[kNodeA].is_ahead = true;
+  EXPECT_EQ(holder_later(), kNodeB);
+  world.facts.nodes[kNodeA].is_ahead = false;
+  world.ChangeLeader();
+  world.facts.nodes[kNodeB].is_draining = true;
+  EXPECT_EQ(holder_later(), kNodeB);
+  world.Stop(kNodeB);
+  EXPECT_EQ(holder_later(), kNodeA);
+  world.Return(kNodeB);
+  EXPECT_EQ(holder_later(), kNodeB);
+  world.Stop(kNodeA);
+  world.Return(kNodeA);
+  world.facts.nodes[kNodeB].is_draining = true;
+  EXPECT_EQ(holder_later(), kNodeA);
+}
+
 TEST(QuerierRule, AStartTimeEndsNoRecordIfItIsTheSameOrAGrantHasFollowed) {
   QuerierWorld world({kNodeA, kNodeB});
   const Instant before_last_grant = world.now();

@@ -127,7 +127,8 @@ struct Layout<model::QueryRunner> {
                                            Required(5, "is_unsafe", &T::is_unsafe),
                                            Defaulted(6, "expired_until", &T::expired_until),
                                            Defaulted(7, "granted_at", &T::granted_at),
-                                           Defaulted(8, "period", &T::period)};
+                                           Defaulted(8, "period", &T::period),
+                                           Defaulted(9, "ahead_since", &T::ahead_since)};
 };
 
 template <>
