@@ -148,6 +148,18 @@ groups:
           description: Start the node. If it is lost, restore its replicas with influxd-ctl heal.
           command: influxd-ctl show -v
 
+      # A node that is back within seconds never counts as down for long enough.
+      - alert: AlmanacDataNodeRestarting
+        expr: >-
+          max by (job, id, address) (increase(almanac_data_node_restarts_total[30m])) >= 3
+          unless max_over_time(job:almanac_data_node_maintenance[30m]) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Data node {{ $labels.address }} keeps restarting"
+          description: It has restarted at least three times in 30 minutes. Check its log, and whether it runs out of memory.
+          command: influxd-ctl events -action data-node -since 1h
+
       # If the redirect outlasts its gateway, the node counts as down instead.
       - alert: AlmanacGatewayLost
         expr: >-

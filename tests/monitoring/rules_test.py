@@ -25,6 +25,7 @@ VERDICT = "almanac_cluster_verdict"
 FAILED_WRITES, HANDOFF = "almanac_data_node_failed_writes_per_second", "almanac_data_node_handoff_bytes"
 NODE_BYTES, SERIES = "almanac_data_node_bytes", "almanac_database_series"
 MAINTENANCE, NODE_CERTIFICATE = "almanac_data_node_maintenance", "almanac_data_node_certificate_expiry_time_seconds"
+RESTARTS = "almanac_data_node_restarts_total"
 GATEWAY = "almanac_data_node_gateway"
 DATABASE = "database=\"it's\""
 DAY = 86400
@@ -63,7 +64,7 @@ def healthy():
                 ("almanac_raft_role", LEADER, int(server == A)), ("almanac_raft_term", "", 2),
                 ("almanac_raft_disk_stalled", "", 0), ("almanac_data_node_up", NODE, 1),
                 ("almanac_data_node_hung", NODE, 0), (NODE_BYTES, NODE, 10**9),
-                (MAINTENANCE, NODE, 0), (GATEWAY, NODE, 1), (NODE_CERTIFICATE, NODE, 90 * DAY),
+                (MAINTENANCE, NODE, 0), (GATEWAY, NODE, 1), (RESTARTS, NODE, 0), (NODE_CERTIFICATE, NODE, 90 * DAY),
                 ("almanac_data_node_capacity_bytes", NODE, 10**10),
                 ("almanac_shards", 'health="healthy"', 9), ("almanac_shards", 'health="under-replicated"', 0),
                 ("almanac_shards", 'health="unavailable"', 0), ("almanac_shards", 'health="ownerless"', 0),
@@ -190,6 +191,8 @@ FIRING = {
     "certificate that only the leader sees": Case(fault(NODE_CERTIFICATE, 1, [A], NODE), 4,
                                                   [node_expiring("has expired")]),
     "lost gateway": Case(fault(GATEWAY, 0, labels=NODE), 4, [of_node("AlmanacGatewayLost", "has lost its gateway")]),
+    "crash loop": Case(fault(RESTARTS, 3, [A], NODE), 0, [of_node("AlmanacDataNodeRestarting", "keeps restarting")]),
+    "two restarts that every server has counted": Case(fault(RESTARTS, 2, labels=NODE), 4, []),
     "restarted gateway": Case(blip(GATEWAY, 3, NODE), 4, []),
     "node that never had a gateway": Case({(GATEWAY, server, NODE): always(0) for server in SERVERS}, 9, []),
     "hung data node": Case(fault("almanac_data_node_hung", 1, labels=NODE), 0,

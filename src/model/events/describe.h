@@ -26,8 +26,8 @@ inline constexpr std::size_t kEventsPerActionMax = 100;
 /// The two states around a command, and the events found so far.
 class EventScope {
  public:
-  EventScope(const Cluster& old_state, const Draft& new_state)
-      : before(old_state), after(new_state) {}
+  EventScope(const Cluster& old_state, const Draft& new_state, std::int64_t time)
+      : before(old_state), after(new_state), now(time) {}
 
   /// `action` is a literal. The other texts are escaped and cut here; never pass a secret.
   void Add(std::string_view action, std::string_view database, std::string_view object,
@@ -39,6 +39,7 @@ class EventScope {
 
   const Cluster& before;
   const Draft& after;
+  const std::int64_t now;  ///< The time of the events, in Unix nanoseconds.
 
  private:
   std::map<std::string_view, std::size_t> counts_;
@@ -65,7 +66,7 @@ using SilentCommands =
     std::tuple<DeleteNode, UpdateNode, RemovePeer, CreateShardGroup, DeleteShardGroup,
                PruneShardGroups, RegisterMember, ForgetMember, ConfirmMemberOut, AcquireLease,
                RaiseFeatureLevel, ReorderMetaNodes, SetBarrier, ForgetCopies, RefillReplica,
-               HoldRestore, RecordVerdicts, HoldTask, ForgetRunner, NoteFiles>;
+               HoldRestore, RecordVerdicts, HoldTask, ForgetRunner>;
 
 // describe_databases.cc
 void Describe(EventScope& scope, const CreateDatabase& command);
@@ -135,6 +136,7 @@ void Describe(EventScope& scope, const NoteLeader& command);
 void Describe(EventScope& scope, const NoteShards& command);
 void Describe(EventScope& scope, const GiveUpShards& command);
 void Describe(EventScope& scope, const RecordDisk& command);
+void Describe(EventScope& scope, const NoteFiles& command);
 void Describe(EventScope& scope, const SettleCopies& command);
 void Describe(EventScope& scope, const SetMaintenance& command);
 void Describe(EventScope& scope, const PassLease& command);

@@ -9,12 +9,17 @@
 #include <string_view>
 
 #include "base/go/go_time.h"
+#include "base/numbers.h"
 #include "model/conditions/observations.h"
 #include "model/events/describe.h"
+#include "model/events/event_history.h"
 #include "model/lookups.h"
 
 namespace almanac::model {
 namespace {
+
+/// For each node, so that a crash loop does not displace the other events.
+constexpr int kRestartEventsPerDay = 10;
 
 void DescribePresence(EventScope& scope, ShardId id) {
   const ShardNote* was = ObservationsOf(scope.before).notes.Find(id);
@@ -70,6 +75,28 @@ void Describe(EventScope& scope, const RecordDisk& command) {
   if (const NodeDisk* disk = DisksOf(scope.before).Find(command.node)) {
     for (const DisplacedCopy& copy : disk->displaced) DescribePresence(scope, copy.shard);
   }
+}
+
+void Describe(EventScope& scope, const NoteFiles& command) {
+  const std::int64_t before = DisksOf(scope.before).Find(command.node)->started;
+  const Node* node = FindDataNode(scope.after.state, command.node);
+  if (scope.before.feature_level() < FeatureLevel::kTurns || node == nullptr || before == 0 ||
+      before == command.started) {
+    return;
+  }
+  constexpr const char* kAction = "data-node.restart";
+  const EventFilter last_day{
+      .since = ClampedSum(scope.now, -Duration(std::chrono::days(1)).count()), .action = kAction};
+  const auto number =
+      1 + std::ranges::count(EventsOf(scope.before.private_state()).Select(last_day),
+                             EventText(node->tcp_address), &Event::object);
+  if (number > kRestartEventsPerDay) return;
+  std::string detail =
+      "started at " + FormatGoTime(WallTime{command.started - command.started % 1'000'000'000});
+  if (number == kRestartEventsPerDay) {
+    detail += "; only " + std::to_string(number) + " restarts in 24 hours are recorded";
+  }
+  scope.Add(kAction, "", node->tcp_address, detail);
 }
 
 void Describe(EventScope& scope, const SettleCopies& command) { Describe(scope, command.job); }

@@ -41,7 +41,7 @@ bool CanCauseEvents(const Command& command) {
 void RecordEvents(const Cluster& before, Draft& after, const Command& command,
                   const EntryContext& entry) {
   if (before.feature_level() < FeatureLevel::kEvents || !CanCauseEvents(command)) return;
-  EventScope scope(before, after);
+  EventScope scope(before, after, entry.wall_now.unix_nanos);
   std::visit(
       [&]<typename T>([[maybe_unused]] const T& each) {
         if constexpr (DescribedCommand<T>) Describe(scope, each);

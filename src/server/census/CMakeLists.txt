@@ -6,5 +6,5 @@ almanac_library(server_census
   DEPS almanac_datanode almanac_server_announcements almanac_store)
 
 almanac_test(census_test PROGRAM shard_tests
-  SOURCES activity_watch_test.cc disk_identity_test.cc
+  SOURCES activity_watch_test.cc disk_identity_test.cc presence_test.cc
   DEPS almanac_server_census almanac_testing)

@@ -64,6 +64,12 @@ void PresenceTracker::NoteAnswer(Instant asked_at, Instant now, datanode::Incarn
     is_link_closed_ = false;
   }
   presence_.has_left = is_link_closed_ || new_start_at_;
+  CountRestart(now);
+}
+
+void PresenceTracker::CountRestart(Instant running_at) {
+  if (counted_at_ && presence_.RestartSince(*counted_at_) != Certainty::kProved) return;
+  if (std::exchange(counted_at_, running_at)) ++presence_.restarts;
 }
 
 void PresenceTracker::NoteStartTime(Instant asked_at, const datanode::NodeStatistics& statistics) {
@@ -87,6 +93,7 @@ void PresenceTracker::NoteStartTime(Instant asked_at, const datanode::NodeStatis
 
 bool PresenceTracker::NoteStatistics(Instant asked_at, const datanode::NodeStatistics& statistics) {
   NoteStartTime(asked_at, statistics);
+  if (!has_failed_ping_) CountRestart(std::max(asked_at, presence_.start.after.value_or(asked_at)));
   if (!presence_.returned_at && presence_.start.after > member_since_)
     presence_.returned_at = asked_at;
   if (linked_at_ && asked_at >= *linked_at_) presence_.is_checked = true;

@@ -60,6 +60,7 @@ struct Presence {
   bool has_left = false;  ///< The process that answered the last ping may have ended.
   /// This server has looked for a restart between the node's registration and its first link.
   bool is_checked = false;
+  std::uint64_t restarts = 0;  ///< Those that this server has proved.
 
   /// kUnknown if there is no sign of an absence, but the node is not checked.
   [[nodiscard]] Certainty AbsenceSince(Instant time) const;
@@ -108,6 +109,7 @@ class PresenceTracker {
   };
 
   [[nodiscard]] bool IsNewStart(std::optional<std::uint64_t> gateway_start) const;
+  void CountRestart(Instant running_at);
   void NoteStartTime(Instant asked_at, const datanode::NodeStatistics& statistics);
 
   Instant member_since_ = Instant::max();
@@ -121,6 +123,7 @@ class PresenceTracker {
   std::optional<Instant> new_start_at_;
   bool is_link_closed_ = false;
   bool has_failed_ping_ = false;
+  std::optional<Instant> counted_at_;  ///< A time at which the last counted process was running.
   std::optional<Counters> counters_;
 };
 

@@ -31,7 +31,7 @@ void AddCensus(const CensusReport& report, Families& to) {
   to.Value(Number(tally.incomparable), {{"result", "incomparable"}});
 }
 
-/// Adds a gauge for each data node. `value_of` returns nothing for a node whose value is unknown.
+/// Adds a value for each data node. `value_of` returns nothing for a node whose value is unknown.
 template <typename ValueOf>
 void AddByNode(const CensusReport& report, std::string_view name, std::string_view help,
                const ValueOf& value_of, Families& to) {
@@ -39,7 +39,9 @@ void AddByNode(const CensusReport& report, std::string_view name, std::string_vi
   for (const DataNodeReport& node : report.nodes) {
     const std::optional<double> value = value_of(node);
     if (!value) continue;
-    if (!std::exchange(has_begun, true)) to.Begin(name, help, MetricType::Gauge);
+    if (!std::exchange(has_begun, true)) {
+      to.Begin(name, help, name.ends_with("_total") ? MetricType::Counter : MetricType::Gauge);
+    }
     to.Value(*value,
              {{"id", std::to_string(node.node.id.value())}, {"address", node.node.tcp_address}});
   }
@@ -54,6 +56,8 @@ void AddDataNodes(const CensusReport& report, Instant now, Families& to) {
   });
   by_node("data_node_hung", "1 if the data node responds to pings, but its storage hangs.",
           [](const DataNodeReport& each) { return each.is_hung ? 1.0 : 0.0; });
+  by_node("data_node_restarts_total", "Restarts of the data node that this server has proved.",
+          [](const DataNodeReport& each) { return Number(each.presence.restarts); });
   by_node("data_node_gateway", "1 if the data node has last answered through a gateway.",
           [](const DataNodeReport& each) { return each.gateway_start ? 1.0 : 0.0; });
   by_node("data_node_maintenance", "1 while the data node is in maintenance.",
