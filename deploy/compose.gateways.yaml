@@ -31,6 +31,7 @@ x-gateway: &gateway
     INFLUXDB_META_DIR: /mnt/meta
     INFLUXDB_META_META_AUTH_ENABLED: "true"
     INFLUXDB_META_META_INTERNAL_SHARED_SECRET: ${ALMANAC_SECRET:?}
+    INFLUXD_GATEWAY_META_SERVERS: meta-1:8091,meta-2:8091,meta-3:8091
     NO_PROXY: "*"
   healthcheck:
     test: [CMD, curl, --fail, --silent, "http://localhost:8090/metrics"]

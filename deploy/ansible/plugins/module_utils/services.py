@@ -117,6 +117,8 @@ class Service:
             if path in CONFIGS.values() and configs.is_edited(read(path)):
                 write(path + ".before-ansible", read(path))
             write(path, self.wanted["files"][path], 0o644 if path.startswith("/etc/systemd/") else 0o640, "influxdb")
+        for path, text in self.wanted.get("deferred_files", {}).items():
+            write(path, text, 0o644)
         run("systemctl", "daemon-reload")
 
     def _install(self, uploads: dict[str, str]) -> None:

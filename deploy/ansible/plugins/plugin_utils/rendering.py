@@ -50,6 +50,10 @@ def node(site: Site, host: str, service: str) -> Json:
         files[DATA_UNIT] = configs.stamped(example(site, "influxdb.service"))
         if site.options["gateways"]:
             files["/etc/systemd/system/influxd-gateway.service.d/almanac.conf"] = _GATEWAY_DROP_IN
+            # A change of the servers is no reason to restart a data node, so this file follows with its next update.
+            servers = ",".join(address(server, "meta") for server in site.groups["meta"])
+            wanted["deferred_files"] = {"/etc/systemd/system/influxd-gateway.service.d/almanac-servers.conf":
+                                        f"[Service]\nEnvironment=INFLUXD_GATEWAY_META_SERVERS={servers}\n"}
         wanted |= {"program": {"path": str(site.program), "digest": digest(site.program)},
                    "has_gateway": site.options["gateways"]}
     return wanted

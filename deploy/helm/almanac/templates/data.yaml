@@ -97,6 +97,9 @@
           command: [/usr/bin/influxd-gateway, run, -config, /dev/null]
           args: [-listen, "[$(POD_IP)]:8088", -node, "127.0.0.1:8088", -metrics, ":8090"]
           env:
+            - name: INFLUXD_GATEWAY_META_SERVERS
+              valueFrom:
+                configMapKeyRef: {name: {{ .Release.Name }}-setup, key: meta-servers}
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}

@@ -25,6 +25,12 @@ metadata:
   name: {{ .Release.Name }}-setup
   labels: {{ $labels }}
 data:
+  {{- $servers := list }}
+  {{- range until (int .Values.meta.replicas) }}
+  {{- $servers = append $servers (printf "%s-meta-%d.%s-meta.%s.svc:8091" $.Release.Name . $.Release.Name $.Release.Namespace) }}
+  {{- end }}
+  # For the gateways. It is not in their pods' template, so that a change of meta.replicas restarts no data node.
+  meta-servers: {{ join "," $servers | quote }}
   setup.sh: |
     {{- .Files.Get "files/setup.sh" | nindent 4 }}
 ---
