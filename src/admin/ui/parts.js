@@ -53,7 +53,7 @@ const TONES = {
   'ok': 'ok', 'up': 'ok', 'healthy': 'ok', 'done': 'ok',
   'warning': 'warn', 'degraded': 'warn', 'incomplete': 'warn', 'full': 'warn',
   'refilling': 'warn', 'starting': 'warn', 'catching-up': 'warn', 'maintenance': 'warn', 'writes-failing': 'bad', 'detached': 'bad',
-  'under-replicated': 'warn', 'paused': 'warn', 'cancelling': 'warn',
+  'under-replicated': 'warn', 'paused': 'warn', 'cancelling': 'warn', 'damaged': 'bad', 'wrong-clock': 'bad',
   'critical': 'bad', 'fail': 'bad', 'down': 'bad', 'hung': 'bad', 'refused': 'bad', 'missing': 'bad', 'expired': 'bad',
   'unavailable': 'bad', 'ownerless': 'bad', 'failed': 'bad',
   'busy': 'busy', 'draining': 'busy', 'running': 'busy',

@@ -43,9 +43,18 @@ std::string_view Name(Readiness readiness) {
   if (readiness.kind != kBarred) {
     return readiness.kind == kOk ? "ok" : readiness.kind == kLast ? "last" : "undecided";
   }
-  // GET /data-ready uses other names for kDetached and kRefilling.
-  if (readiness.bar == Condition::kDetached) return "unknown";
-  return readiness.bar == Condition::kRefilling ? "incomplete" : Name(readiness.bar);
+  // The reasons of GET /data-ready are a released set, so some conditions have other names there.
+  switch (readiness.bar) {
+    case Condition::kDetached:
+      return "unknown";
+    case Condition::kRefilling:
+    case Condition::kDamaged:
+      return "incomplete";
+    case Condition::kWrongClock:
+      return Name(Condition::kWritesFailing);
+    default:
+      return Name(readiness.bar);
+  }
 }
 
 Readiness ParseReadiness(std::string_view name) {

@@ -64,10 +64,10 @@ TEST(DamagedNode, LosesItsClientsOnlyToAReadyOwnerAndIfHalfOfTheNodesRemain) {
   const auto damaged = [](std::uint64_t node, std::uint64_t substitute) {
     return ReadinessFacts{NodeId(node), {Condition::kDamaged}, 0, {NodeId(substitute)}};
   };
-  EXPECT_EQ(ReasonsOf({damaged(1, 2), {NodeId(2)}}), "damaged ok ");
+  EXPECT_EQ(ReasonsOf({damaged(1, 2), {NodeId(2)}}), "incomplete ok ");
   EXPECT_EQ(ReasonsOf({damaged(1, 2), damaged(2, 1), {NodeId(3)}, {NodeId(4)}}),
-            "damaged ok ok ok ");
-  EXPECT_EQ(ReasonsOf({damaged(1, 3), damaged(2, 3), {NodeId(3)}}), "damaged ok ok ");
+            "incomplete ok ok ok ");
+  EXPECT_EQ(ReasonsOf({damaged(1, 3), damaged(2, 3), {NodeId(3)}}), "incomplete ok ok ");
   EXPECT_EQ(
       ReasonsOf({damaged(1, 2), {NodeId(2), {Condition::kDraining}}, {NodeId(3)}, {NodeId(4)}}),
       "ok draining ok ok ");
@@ -76,11 +76,11 @@ TEST(DamagedNode, LosesItsClientsOnlyToAReadyOwnerAndIfHalfOfTheNodesRemain) {
 
 TEST(WrongClock, CostsTheClientsOnlyIfAnotherNodeCanTakeThem) {
   const ReadinessFacts wrong{NodeId(1), {Condition::kWrongClock}};
-  EXPECT_EQ(ReasonsOf({wrong, {NodeId(2)}}), "wrong-clock ok ");
+  EXPECT_EQ(ReasonsOf({wrong, {NodeId(2)}}), "writes-failing ok ");
   EXPECT_EQ(ReasonsOf({wrong, {NodeId(2), {Condition::kWrongClock}}}), "ok ok ");
   EXPECT_EQ(ReasonsOf({wrong, {NodeId(2), {Condition::kCatchingUp}}}), "ok catching-up ");
   EXPECT_EQ(ReasonsOf({wrong, {NodeId(2), {Condition::kDamaged}, 0, {NodeId(1)}}}),
-            "wrong-clock ok ");
+            "writes-failing ok ");
 }
 
 }  // namespace
