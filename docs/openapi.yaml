@@ -475,7 +475,7 @@ paths:
       parameters:
         - {name: addr, in: query, description: The node's TCP address., schema: {type: string}}
       responses:
-        "204": {description: Remembered for a minute., headers: *answered}
+        "204": {description: "Remembered for a minute; a registered node is watched instead.", headers: *answered}
         "400": {$ref: "#/components/responses/Error"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Denied"}
