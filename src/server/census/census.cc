@@ -208,7 +208,10 @@ void Census::Tick() {
   const auto last = report();
   if (nodes.empty() && last->nodes.empty() && last->shards->total == 0) return;
   const Circumstances now{role(), nodes.size(), nodes.empty() ? NodeId() : nodes.back().id};
-  const bool has_changed = std::exchange(circumstances_, now) != now || HasNewAbsence();
+  const bool has_absence = HasNewAbsence();
+  // If the node returns empty, only new listings of the others show which young shards have points.
+  if (has_absence && role() == CensusRole::kLeader) Hurry();
+  const bool has_changed = std::exchange(circumstances_, now) != now || has_absence;
   if (!has_changed && env_.clock.Now() < due) return;
   next_round_ = Instant::max();
   const bool is_submitted = rounds_.Submit([this, has_changed] {

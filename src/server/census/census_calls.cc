@@ -211,7 +211,7 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   contact->is_detached = pinged && pinged->is_detached;
   const PresenceTracker before = contact->tracker;
   if (pinged) {
-    contact->tracker.NoteAnswer(began, listing->asked_at, incarnation, pinged->gateway_start);
+    contact->tracker.NoteAnswer(began, listing->asked_at, incarnation, *pinged);
   } else {
     contact->tracker.NoteFailedPing();
     // The node may have been running for as long as DNS failed.

@@ -53,11 +53,14 @@ void PresenceTracker::NoteRefusal(Instant time) {
 }
 
 void PresenceTracker::NoteAnswer(Instant asked_at, Instant now, datanode::Incarnation link,
-                                 std::optional<std::uint64_t> gateway_start) {
-  if (std::exchange(has_failed_ping_, false) || IsNewStart(gateway_start))
+                                 const datanode::Pong& pong) {
+  if (has_failed_ping_ || IsNewStart(pong.gateway_start) || (is_detached_ && !pong.is_detached)) {
     presence_.returned_at = now;
-  gateway_start_ = gateway_start;
-  if (new_start_at_ <= asked_at || gateway_start == requested_start_) new_start_at_.reset();
+  }
+  has_failed_ping_ = false;
+  is_detached_ = pong.is_detached;
+  gateway_start_ = pong.gateway_start;
+  if (new_start_at_ <= asked_at || gateway_start_ == requested_start_) new_start_at_.reset();
   if (link != datanode::Incarnation() && link != link_) {
     (linked_at_ ? presence_.returned_at : linked_at_) = now;
     link_ = link;
@@ -94,8 +97,10 @@ void PresenceTracker::NoteStartTime(Instant asked_at, const datanode::NodeStatis
 bool PresenceTracker::NoteStatistics(Instant asked_at, const datanode::NodeStatistics& statistics) {
   NoteStartTime(asked_at, statistics);
   if (!has_failed_ping_) CountRestart(std::max(asked_at, presence_.start.after.value_or(asked_at)));
-  if (!presence_.returned_at && presence_.start.after > member_since_)
-    presence_.returned_at = asked_at;
+  if (!presence_.returned_at && presence_.start.after > member_since_) {
+    // A follower reads no statistics, so a new leader can learn of a return that was long ago.
+    presence_.returned_at = linked_at_ > presence_.start.after ? linked_at_ : asked_at;
+  }
   if (linked_at_ && asked_at >= *linked_at_) presence_.is_checked = true;
   if (!statistics.is_listed()) return false;
   const Counters now{StartOf(statistics), statistics.points_offered, statistics.queries};

@@ -15,6 +15,7 @@
 //   a ping fails                            a suspected absence
 //   the *link*, an idle connection, closes  a suspected absence; a firewall can close it too
 //   the gateway names another start         a suspected absence; its own restart does that too
+//   the node knows its meta servers again   a return; it has rejected writes until then
 //   the node's ports refuse connections     that the process has ended
 //   the statistics show a new start time    a proved start
 //   the statistics' counters fall           new counters; leaving a cluster resets them too
@@ -39,6 +40,7 @@
 #include <optional>
 
 #include "base/clock.h"
+#include "datanode/data_node_status.h"
 #include "datanode/node_observer.h"
 
 namespace almanac::server {
@@ -95,7 +97,7 @@ class PresenceTracker {
   void NoteRefusal(Instant time);
   /// For a ping that began at `asked_at`. `link` is the one that is open now, or 0.
   void NoteAnswer(Instant asked_at, Instant now, datanode::Incarnation link,
-                  std::optional<std::uint64_t> gateway_start);
+                  const datanode::Pong& pong);
   /// Notes the start that the node's gateway has named in a request of its own.
   void NoteGatewayRequest(Instant now, std::uint64_t gateway_start);
   /// Also takes a failed reading. Returns whether the node's counters have begun anew.
@@ -123,6 +125,7 @@ class PresenceTracker {
   std::optional<Instant> new_start_at_;
   bool is_link_closed_ = false;
   bool has_failed_ping_ = false;
+  bool is_detached_ = false;
   std::optional<Instant> counted_at_;  ///< A time at which the last counted process was running.
   std::optional<Counters> counters_;
 };

@@ -18,7 +18,8 @@ class PresenceTest : public ::testing::Test {
 
   static Instant At(int second) { return Instant() + std::chrono::seconds(second); }
   void Answer(int second, std::uint64_t link, std::uint64_t gateway_start = 1) {
-    tracker_.NoteAnswer(At(second), At(second), datanode::Incarnation(link), gateway_start);
+    tracker_.NoteAnswer(At(second), At(second), datanode::Incarnation(link),
+                        {.gateway_start = gateway_start});
   }
   void Show(int second, int started) {
     datanode::NodeStatistics statistics{{State::kListed, {}, ""}};
@@ -62,7 +63,7 @@ TEST_F(PresenceTest, AClosedLinkIsSuspicionAndOnlyAStartTimeIsProof) {
 TEST_F(PresenceTest, TheFirstStartTimeShowsARestartBeforeTheFirstLink) {
   Answer(10, 1);
   Show(11, 7);
-  EXPECT_EQ(tracker_.presence().returned_at, At(11));
+  EXPECT_EQ(tracker_.presence().returned_at, At(10));
 }
 
 TEST_F(PresenceTest, ARefusalProvesARestartOnlyWithoutStatistics) {

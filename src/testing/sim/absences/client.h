@@ -25,6 +25,8 @@ inline constexpr seconds kUnnoticedAbsence{12};
 inline constexpr seconds kRecovery{25};
 /// A new leader has read the queues and reached the gateways within this time.
 inline constexpr seconds kNewLeader{10};
+/// The leader reads the queues of a node that it waits for within this time.
+inline constexpr seconds kQueueReading{5};
 
 /// How often each kind of observation was made.
 using Counts = std::map<std::string, std::uint64_t>;
@@ -35,10 +37,21 @@ class Client {
       : world_(world), cluster_(cluster), counts_(counts) {}
 
   void NoteFault(const Host& host, bool can_go_unnoticed) {
-    hosts_[&host] = {Instant::max(), can_go_unnoticed};
+    History& history = hosts_[&host];
+    history.sick_at = Instant::max();
+    history.can_go_unnoticed = can_go_unnoticed;
+    // The leader cannot learn that a queue has been delivered until its sender is back.
+    for (auto& [target, its] : hosts_) {
+      const auto queue = history.had_queue_at.find(target->id);
+      if (queue != history.had_queue_at.end() && queue->second > now() - kQueueReading)
+        its.sender = &host;
+    }
   }
   void NoteReturn(const Host& host) {
     hosts_[&host].sick_at = now();
+    for (auto& [target, its] : hosts_) {
+      if (its.sender == &host) its.sender = nullptr;
+    }
     Check();
   }
 
@@ -48,7 +61,9 @@ class Client {
     for (const Host& host : cluster_.hosts) {
       if (!host.answers() || host.id == NodeId()) continue;
       History& history = hosts_[&host];
-      if (LacksPoints(host)) {
+      for (const auto& [key, queue] : host.queues) history.had_queue_at[key.first] = now();
+      if (!host.is_attached()) queues_hidden_at_ = now();
+      if (LacksPoints(host) || history.sender != nullptr) {
         history.sick_at = std::max(history.sick_at, now());
       } else if (history.sick_at < now()) {
         history.can_go_unnoticed = false;
@@ -77,6 +92,8 @@ class Client {
     Instant sick_at = Instant::min();  ///< When it last had a fault, or lacked points.
     bool can_go_unnoticed = false;
     std::string readiness{};
+    std::map<NodeId, Instant> had_queue_at{};  ///< By target.
+    const Host* sender = nullptr;         ///< It has left just after it had a queue for this host.
     std::optional<Instant> held_since{};  ///< In the present time without a settled leader.
   };
 
@@ -105,7 +122,8 @@ class Client {
     world_.trace().Add(admission == gateway::Admission::kHold ? "hold" : "refuse",
                        {owner.id.value(), id.value()});
     if (Missing(owner, id).any()) ++counts_["a gateway kept a stale copy back"];
-    if (!IsHealthy(owner)) return;
+    const bool has_been_away = hosts_[&owner].sick_at != Instant::min();
+    if (!IsHealthy(owner) || (has_been_away && queues_hidden_at_ > now() - kQueueReading)) return;
     if (admission != gateway::Admission::kHold)
       return Report(owner, "is healthy, but refuses reads");
     const Instant since = held_since.value_or(now());
@@ -128,7 +146,8 @@ class Client {
     if (std::ranges::none_of(cluster_.shards.at(id).owners, is_healthy)) {
       return "every owner has been away";
     }
-    if (hosts_[&owner].can_go_unnoticed) return "a short absence";
+    if (hosts_[&owner].can_go_unnoticed) return "an absence that can go unnoticed";
+    if (now() < cluster_.shards.at(id).created_at + seconds(1)) return "a new shard";
     if (!IsLeaderSettled()) return "a change of leader";
     Points unexplained = Missing(owner, id);
     for (const Host& sender : cluster_.hosts) {
@@ -143,6 +162,7 @@ class Client {
   Counts& counts_;
   std::map<const Host*, History> hosts_;
   Instant leaderless_at_ = Instant::min();
+  Instant queues_hidden_at_ = Instant::min();  ///< By a running node.
 };
 
 }  // namespace almanac::testing::sim::absences

@@ -25,7 +25,8 @@ namespace almanac::testing::sim::absences {
 
 struct SimShard {
   std::vector<Host*> owners;
-  Points acknowledged;
+  Instant created_at;
+  Points acknowledged{};
 };
 
 class SimCluster {
@@ -100,7 +101,7 @@ class SimCluster {
       if (host.id == NodeId() || std::ranges::count(owners, &host) > 0) continue;
       Commit(model::RemoveShardOwner{id, host.id});
     }
-    shards[id].owners = owners;
+    shards[id] = {owners, world_.clock().Now()};
   }
 
   void Depose() {

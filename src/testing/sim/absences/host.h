@@ -75,6 +75,7 @@ class Host {
   /// It becomes true when the connections that are open now get closed.
   [[nodiscard]] std::shared_ptr<const bool> closing() const { return closing_; }
   [[nodiscard]] std::string gateway_start() const { return gateway_->gate.start(); }
+  [[nodiscard]] bool has_spent_its_wait() const { return gateway_->gate.wait_end().has_value(); }
   [[nodiscard]] Points PointsOf(ShardId shard) const {
     return copies.contains(shard) ? copies.at(shard) : Points();
   }

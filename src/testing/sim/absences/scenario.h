@@ -59,7 +59,8 @@ class Scenario {
     const bool keeps_connections = absence == kPause || absence == kNoNetwork;
     const bool ends_gateway = loses_power || absence == kGatewayRestart;
     const bool ends_node = !keeps_connections && absence != kGatewayRestart;
-    client_.NoteFault(host, keeps_connections && time < kUnnoticedAbsence);
+    client_.NoteFault(host,
+                      keeps_connections && (time < kUnnoticedAbsence || host.has_spent_its_wait()));
     host.SetPaused(absence == kPause);
     host.SetCut(loses_power || absence == kNoNetwork);
     if (ends_gateway) host.EndGateway();
