@@ -90,7 +90,7 @@ RestartAdvice AdviseRestart(const fitness::Judge& judge, const std::vector<NodeI
                              " until it is back"
                        : ", which causes no outage while the other data nodes run";
   const DataNodeReport* seen = judge.census().Find(chosen);
-  if (seen != nullptr && seen->start.shown == 0) {
+  if (seen != nullptr && seen->presence.start.shown == 0) {
     advice.remedy += "; keep it stopped for 5 s, because the leader cannot read its start time";
   }
   advice.remedy += "; " + DescribeRecomputeDeadline(judge, gap_start);
