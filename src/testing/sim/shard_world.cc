@@ -46,11 +46,10 @@ class ShardWorld::Leader final : public server::JobStore {
       : world_(world),
         observer_(world.leader_clock_, world,
                   [&world] { return server::AddressesOfDataNodes(*world.cluster_); }),
-        driver_(world.config_, {*this, world, observer_, world.leader_clock_, world.random_,
-                                [&world] { return world.TakeCensus(); },
-                                [&world](NodeId id) {
-                                  return world.node(id).is_identified ? "" : "unknown disk";
-                                }}),
+        driver_(world.config_,
+                {*this, world, observer_, world.leader_clock_, world.random_,
+                 [&world] { return world.TakeCensus(); },
+                 [this](NodeId id) { return KnowsDiskOf(id) ? "" : "unknown disk"; }}),
         verifier_(world.config_, {*this, world, world, world.leader_clock_,
                                   [&world] { return world.TakeCensus(); }, [] {},
                                   [&world](Instant not_before, bool) {
@@ -87,6 +86,13 @@ class ShardWorld::Leader final : public server::JobStore {
   }
 
  private:
+  /// As in ReturnWatch::WhyUnconfirmed(), a deposed leader does not accept its successor's markers.
+  [[nodiscard]] bool KnowsDiskOf(NodeId id) const {
+    const SimDataNode& data_node = world_.node(id);
+    return data_node.is_identified &&
+           (data_node.marker == 0 || data_node.marker == server::RecordedEpoch(*cluster(), id));
+  }
+
   ShardWorld& world_;
   std::shared_ptr<const model::Cluster> last_seen_;  ///< Set once deposed.
   Instant unaware_until_ = Instant::max();

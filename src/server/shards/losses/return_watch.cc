@@ -240,7 +240,10 @@ std::string ReturnWatch::WhyUnconfirmed(NodeId id) const {
   const auto cluster = env_.store.cluster();
   const DataNodeReport* node = report->Find(id);
   if (node == nullptr || RecordedEpoch(*cluster, id) == 0) return "";
-  if (node->listing && env_.census.AbsenceSince(*node) < Certainty::kSuspected &&
+  // A deposed leader can find only its successor's marker, which hides that the disk is an old one.
+  const bool lacks_marker = node->listing && node->listing->disk.shown == 0 &&
+                            node->listing->disk.recorded == RecordedEpoch(*cluster, id);
+  if (node->listing && !lacks_marker && env_.census.AbsenceSince(*node) < Certainty::kSuspected &&
       !HasUnrecordedDisk(*cluster, *node)) {
     return "";
   }
