@@ -10,6 +10,7 @@
 #include "model/lookups.h"
 #include "model/placement/placement.h"
 #include "server/census/lost_shards.h"
+#include "server/fitness/judge.h"
 
 namespace almanac::testing::sim {
 namespace {
@@ -44,6 +45,34 @@ void JobChecker::Report(const model::Cluster& cluster, ShardId shard, NodeId nod
                                                    ", node " + std::to_string(node.value()));
 }
 
+void JobChecker::Drop(ShardId shard, const PointSet& points) {
+  History& history = shards.at(shard);
+  for (auto& [id, node] : world_.nodes()) {
+    if (node.is_up && node.copies.contains(shard))
+      node.copies.at(shard).points = Without(PointsOf(node, shard), points);
+  }
+  for (const std::uint64_t point : points) {
+    history.dropped.insert(point);
+    history.settled_values.erase(point);
+  }
+  history.settled = Without(history.settled, points);
+}
+
+void JobChecker::Overwrite(ShardId shard, std::uint64_t point) {
+  const std::uint64_t value = ++shards.at(shard).values[point];
+  for (const NodeId owner : world_.Owners(shard)) {
+    SimDataNode& node = world_.node(owner);
+    if (node.is_up && node.copies.contains(shard)) node.copies.at(shard).values[point] = value;
+  }
+}
+
+void JobChecker::SettleChanges() {
+  for (auto& [shard, history] : shards) {
+    history.settled_drops = history.dropped;
+    history.settled_values = history.values;
+  }
+}
+
 void JobChecker::Consent(model::JobId job, const model::Cluster& planned) {
   consents_[job] = model::DisksOf(planned);
 }
@@ -63,6 +92,14 @@ bool JobChecker::HasConsent(const model::Cluster& cluster, ShardId shard, NodeId
 bool JobChecker::IsOld(ShardId shard, NodeId node) const {
   const auto& copies = world_.node(node).copies;
   return copies.contains(shard) && copies.at(shard).is_old;
+}
+
+bool JobChecker::IsEmptiedWithoutSoundCopy(const model::Cluster& cluster, ShardId shard) const {
+  return shards.at(shard).settled.empty() &&
+         std::ranges::none_of(world_.Owners(shard), [&](NodeId owner) {
+           return world_.node(owner).is_up && world_.node(owner).copies.contains(shard) &&
+                  !IsUnrecorded(owner) && !model::DisksOf(cluster).IsDisplaced(shard, owner);
+         });
 }
 
 bool JobChecker::IsUnrecorded(NodeId node) const {
@@ -145,15 +182,21 @@ void JobChecker::CheckLifting(const model::Cluster& before, const model::Command
         is_proven && (IsOld(shard, owner.node_id) || OnlyOn(shard, owner.node_id, {node}).empty());
   }
   if (needs_proof && !is_proven) Report(before, shard, node, "lifts a mark without proof");
-  if (IsOld(shard, node)) world_.node(node).copies.at(shard).is_old = false;
+  if (!IsOld(shard, node)) return;
+  if (IsEmptiedWithoutSoundCopy(before, shard)) shards.at(shard).settled_drops.clear();
+  world_.node(node).copies.at(shard).is_old = false;
 }
 
 void JobChecker::OnTransfer(ShardId shard, NodeId source, const SimCopy& copy,
                             const PointSet& points) {
-  if (!copy.is_old || HasConsent(world_.cluster(), shard, source)) return;
-  const History& history = shards.at(shard);
+  if (!copy.is_old) return;
+  const bool has_consent = HasConsent(world_.cluster(), shard, source);
+  History& history = shards.at(shard);
   for (const std::uint64_t point : points) {
-    if (history.dropped.contains(point)) {
+    if (has_consent) {
+      history.settled_drops.erase(point);
+      history.settled_values.erase(point);
+    } else if (history.dropped.contains(point)) {
       Report(world_.cluster(), shard, source, "spreads a dropped point from an old disk");
     } else if (history.values.contains(point) && copy.ValueOf(point) < history.values.at(point)) {
       Report(world_.cluster(), shard, source, "spreads an overwritten value from an old disk");
@@ -184,7 +227,34 @@ void JobChecker::OnRemove(ShardId shard, NodeId node) {
   }
 }
 
+void JobChecker::CheckValues() {
+  const model::Cluster& cluster = world_.cluster();
+  const auto census = world_.TakeCensus();
+  const server::fitness::Judge judge(*census);
+  for (const auto& [shard, history] : shards) {
+    if (history.is_loss_known || IsEmptiedWithoutSoundCopy(cluster, shard)) continue;
+    for (const server::fitness::JudgedCopy& copy : judge.OfShard(shard).copies) {
+      const NodeId owner = copy.id();
+      // A mark protects queries only if the judge bars the copy.
+      const bool is_barred = model::DisksOf(cluster).IsDisplaced(shard, owner) &&
+                             !IsFit(copy.conditions, server::fitness::Purpose::kRead);
+      if (is_barred || IsUnrecorded(owner)) continue;
+      const SimDataNode& node = world_.node(owner);
+      for (const std::uint64_t point : PointsOf(node, shard)) {
+        const auto value = history.settled_values.find(point);
+        if (history.settled_drops.contains(point)) {
+          Report(cluster, shard, owner, "serves a revived point");
+        } else if (value != history.settled_values.end() &&
+                   node.copies.at(shard).ValueOf(point) < value->second) {
+          Report(cluster, shard, owner, "serves a stale value");
+        }
+      }
+    }
+  }
+}
+
 void JobChecker::CheckEnd() {
+  CheckValues();
   const model::Cluster& cluster = world_.cluster();
   for (const auto& job : model::JobsOf(cluster).jobs) {
     job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {

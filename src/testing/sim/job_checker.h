@@ -25,6 +25,10 @@ class JobChecker final : public WorldObserver {
     PointSet settled{};  ///< Every owner had them before the first fault; none was dropped.
     PointSet dropped{};
     std::map<std::uint64_t, std::uint64_t> values{};
+    /// The drops and the values that every copy had before the first fault. A point leaves them
+    /// when the operator consents to a merge of its old state.
+    PointSet settled_drops{};
+    std::map<std::uint64_t, std::uint64_t> settled_values{};
     /// The operator was told of a loss, or has removed the node with the points.
     bool is_loss_known = false;
   };
@@ -40,9 +44,18 @@ class JobChecker final : public WorldObserver {
                   const PointSet& points) override;
   void OnRemove(ShardId shard, NodeId node) override;
 
+  /// A client's drop. As on real nodes, it reaches every copy on a running node, owned or not.
+  void Drop(ShardId shard, const PointSet& points);
+  /// A client's write of a higher value. It reaches the owners that run.
+  void Overwrite(ShardId shard, std::uint64_t point);
+  /// Call it before the first fault. No query may miss the drops and overwrites up to now.
+  void SettleChanges();
+
   /// The operator has ordered this job after seeing the disks of `planned`.
   void Consent(model::JobId job, const model::Cluster& planned);
-  /// Every job has ended, and each owner without a mark has the settled points.
+  /// No copy that the leader lets queries read has a revived point or a stale value.
+  void CheckValues();
+  /// CheckValues(); every job has ended; and each owner without a mark has the settled points.
   void CheckEnd();
   /// Adds a shard group, which must not split a database that is whole.
   void CheckHomes(const std::string& database, model::UnixNanos time);
@@ -58,6 +71,9 @@ class JobChecker final : public WorldObserver {
                     NodeId node);
   [[nodiscard]] bool HasConsent(const model::Cluster& cluster, ShardId shard, NodeId node) const;
   [[nodiscard]] bool IsOld(ShardId shard, NodeId node) const;
+  /// A limit in docs/guarantees.md: all points of the shard were dropped, and no running owner has
+  /// a copy on its recorded disk. The leader then accepts an old disk, and reports no loss.
+  [[nodiscard]] bool IsEmptiedWithoutSoundCopy(const model::Cluster& cluster, ShardId shard) const;
   /// Whether the node has a disk that the leader has not recorded.
   [[nodiscard]] bool IsUnrecorded(NodeId node) const;
   /// Whether it has started so recently that no call of the leader need have noticed it.

@@ -72,7 +72,11 @@ TEST(JobFaults, NoJobActsOnEvidenceFromAnotherDisk) {
     ADD_FAILURE() << kind << ": " << cases.size() << " times; first " << cases.front() << "; last "
                   << cases.back();
   }
-  if (count >= kSeedsForCoverage) ExpectFullCoverage(coverage);
+  if (count >= kSeedsForCoverage) {
+    ExpectFullCoverage(coverage);
+  } else {  // This line fails job_seeds_test.
+    std::cout << "Coverage was not checked; that needs " << kSeedsForCoverage << " seeds.\n";
+  }
 }
 
 using model::DiskKind;

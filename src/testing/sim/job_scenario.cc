@@ -148,10 +148,13 @@ class JobScenario {
         if (is_first) disks_.Snapshot(id);
       }
     }
+    if (random_.Chance(0.15)) emptied_ = AnyShard();
     for (const auto& [shard, history] : checker_.shards) {
+      if (shard == emptied_) checker_.Drop(shard, history.settled);
       if (random_.Chance(0.7)) DropPoint(shard);
       Overwrite(shard);
     }
+    checker_.SettleChanges();
     disks_.refills = random_.Chance(0.8);
     if (random_.Chance(0.2)) world_.large_gap = 3;
     if (random_.Chance(0.3)) world_.comparison_time = Milliseconds(600);
@@ -159,35 +162,27 @@ class JobScenario {
     world_.Verify(random_.Chance(0.3), random_.Chance(0.3) ? std::chrono::minutes(2) : Duration());
     world_.RunFor(std::chrono::seconds(2));  // The leader notes that the shards have points.
     world_.lost_outcome_chance = 0.02;
-    Trace("replicas", replicas_, is_together_ ? "together" : "spread");
+    Trace("replicas", replicas_, is_together_ ? "together" : "spread", "emptied shard",
+          emptied_.value());
   }
 
-  /// As on real nodes, a drop reaches every copy on a running node, owned or not.
   void DropPoint(ShardId shard) {
-    JobChecker::History& history = checker_.shards.at(shard);
-    if (history.settled.size() < 10) return;
-    const std::uint64_t point = *history.settled.begin();
-    history.settled.erase(point);
-    history.dropped.insert(point);
-    for (auto& [id, node] : world_.nodes()) {
-      if (node.is_up && node.copies.contains(shard)) node.copies.at(shard).points.erase(point);
-    }
+    const PointSet& settled = checker_.shards.at(shard).settled;
+    if (settled.size() >= 10) checker_.Drop(shard, {*settled.begin()});
   }
 
   void Overwrite(ShardId shard) {
-    JobChecker::History& history = checker_.shards.at(shard);
-    if (history.settled.empty()) return;
-    const std::uint64_t point = *history.settled.begin();
-    const std::uint64_t value = ++history.values[point];
-    for (const NodeId owner : world_.Owners(shard)) {
-      SimDataNode& node = world_.node(owner);
-      if (node.is_up && node.copies.contains(shard)) node.copies.at(shard).values[point] = value;
-    }
+    const PointSet& settled = checker_.shards.at(shard).settled;
+    if (!settled.empty()) checker_.Overwrite(shard, *settled.begin());
+  }
+
+  void Write(ShardId shard) {
+    if (shard != emptied_) world_.Write(shard);
   }
 
   void Tick() {
     if (world_.now() < busy_until_) {
-      if (random_.Chance(0.15)) world_.Write(AnyShard());
+      if (random_.Chance(0.15)) Write(AnyShard());
       if (random_.Chance(0.01)) Overwrite(AnyShard());
       if (random_.Chance(0.002)) DropPoint(AnyShard());
       if (random_.Chance(0.005)) disks_.Snapshot(AnyNode());
@@ -215,6 +210,7 @@ class JobScenario {
       });
       if (!is_idle || !disks_.is_settled() || !strikes_.empty()) quiet = 0;
     }
+    checker_.CheckValues();  // The operator's next job could hide a fault.
   }
 
   void Order(const server::ShardOrder& order) {
@@ -422,6 +418,7 @@ class JobScenario {
   const bool is_together_ = random_.Chance(0.65);
   std::uint32_t replicas_ = aim_.replicas;
   std::int64_t groups_ = 0;
+  ShardId emptied_;  ///< All its points were dropped, and it gets no writes; or 0.
   /// A single shard was moved, or a plan, a heal or a drain has reported that it left a shard out.
   bool may_be_away_from_homes_ = false;
   Instant busy_until_{};  ///< Clients are active until then.

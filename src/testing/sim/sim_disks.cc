@@ -19,12 +19,14 @@ void SimDisks::Snapshot(NodeId id) {
   Record(id, false);
 }
 
-void SimDisks::Restart(NodeId id, model::DiskKind kind, Duration downtime) {
+void SimDisks::Restart(NodeId id, model::DiskKind kind, Duration downtime,
+                       std::optional<Duration> record_delay) {
   SimDataNode& node = world_.node(id);
   if (!node.is_up) return;
   node.is_up = node.is_identified = false;
   returns_[id].kind = kind;
   returns_[id].due = world_.now() + downtime;
+  returns_[id].record_delay = record_delay;
 }
 
 void SimDisks::Kill(NodeId id) {
@@ -59,8 +61,8 @@ void SimDisks::Start(NodeId id, Return& pending) {
   node.is_up = true;
   node.returned_at = world_.now();
   node.metadata = world_.TakeCensus()->cluster;
-  pending.due =
-      world_.now() + std::chrono::milliseconds(random.Below(random.Chance(0.3) ? 5000 : 500));
+  const std::chrono::milliseconds drawn(random.Below(random.Chance(0.3) ? 5000 : 500));
+  pending.due = world_.now() + pending.record_delay.value_or(drawn);
 }
 
 void SimDisks::Record(NodeId id, bool has_lost_log) {

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "testing/sim/shard_world.h"
@@ -24,7 +25,9 @@ class SimDisks {
   /// snapshot that has the current one.
   void Snapshot(NodeId id);
   /// Stops the node, which returns on a disk of that kind. kOld is a snapshot, or an earlier disk.
-  void Restart(NodeId id, model::DiskKind kind, Duration downtime);
+  /// The leader records the disk `record_delay` after the start; by default, after a random time.
+  void Restart(NodeId id, model::DiskKind kind, Duration downtime,
+               std::optional<Duration> record_delay = std::nullopt);
   /// Stops the node for good.
   void Kill(NodeId id);
   /// Call it after each tick of the world.
@@ -42,6 +45,7 @@ class SimDisks {
   struct Return {
     model::DiskKind kind = model::DiskKind::kSame;
     Instant due{};  ///< Of the node's start, and then of the record.
+    std::optional<Duration> record_delay{};
     bool has_lost_log = false;
   };
 
