@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/planted.h"
 #include "model/apply/apply_to.h"
 #include "model/apply/job_rules.h"
 #include "model/conditions/evidence.h"
@@ -215,7 +216,9 @@ void LiftProvenMarks(Draft& draft, const ShardJob& job, ShardTask& task, const A
         return;
       // A repair leaves conflicting values alone, so an old disk still has its outdated ones.
       const OwnerDisks disks = OwnerDisksInDraft(draft, shard, {});
-      if (step.differing_values > 0 && !disks.sound.empty() && !disks.old.empty()) return;
+      if (step.differing_values > 0 && !disks.sound.empty() && !disks.old.empty() &&
+          !PLANTED(RepairIgnoresConflicts))
+        return;
       NoteLossIfAllDisplaced(draft, job, shard, entry);
     }
     DropDisplaced(draft, {shard}, NodeId());

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/planted.h"
 #include "model/conditions/evidence.h"
 #include "model/conditions/maintenance.h"
 #include "model/conditions/observations.h"
@@ -205,6 +206,7 @@ void Judge::AddDisks(JudgedShard* judged) const {
     may_revive = may_revive || (copy.conditions.Has(kOldDisk) &&
                                 bytes_of(copy) > datanode::kBytesWithoutAPointMax);
   }
+  if (PLANTED(OldDiskBeatsEmptyCopy)) may_revive = false;
   const auto is_better = [&](const JudgedCopy& copy) {
     return !copy.conditions.Has(kOtherDisk) &&
            (HasHadPoints(cluster(), judged->id) ||

@@ -60,6 +60,16 @@ constexpr Bug kBugs[] = {
     // Shard jobs.
     {"MoveWithoutMerge", "a move copies the files and merges nothing", 0,
      "JobSimulation.LosesNoAcknowledgedPoint"},
+    {"OutageEndsWaitForDisk", "after a long outage, a task does not wait for an owner's disk", 0,
+     "JobRegressions.ASourceReturnsOldAfterALongOutage"},
+    {"EmptiedCopyDonates", "an emptied copy is uploaded in place of a sound one", 0,
+     "JobRegressions.AnEmptiedSourceHasTakenWrites"},
+    {"DestinationUnconfirmed", "an owner is replaced by a node on an unknown disk", 0,
+     "JobRegressions.SourceAndDestinationAreEmptiedDuringAHeal"},
+    {"RepairIgnoresConflicts", "a repair lifts the mark of an old disk with outdated values", 0,
+     "JobRegressions.ARepairMeetsOutdatedValues"},
+    {"OldDiskBeatsEmptyCopy", "an old disk serves a shard whose points were all deleted", 0,
+     "JobRegressions.AnOldDiskReturnsAfterAllPointsWereDropped"},
     // Engine adapter.
     {"PendingForgottenOnStepDown", "a deposed leader does not fail pending requests", 0,
      "All/RaftTraps.DoNotCloseWithGuards/LeadershipLostWhileCommandsWait"},

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/planted.h"
 #include "server/shards/steps/step_replay.h"
 
 namespace almanac::server {
@@ -88,7 +89,7 @@ void StepReplay::CheckDisksBeforeDisowning() {
   const ShardObservation* seen = Ask({Kind::kIdentify, leaving}, {Code::kFailed});
   if (seen == nullptr) return;
   // This wait has its own bound: the node's outage may have used up the patience for nodes.
-  if (seen->code == Code::kOk) {
+  if (seen->code == Code::kOk || (PLANTED(OutageEndsWaitForDisk) && IsOverdue(WaitCause::kNode))) {
     action_ = command;
   } else if (IsOverdue(WaitCause::kDisk)) {
     keep_owner(seen->reason);

@@ -4,6 +4,7 @@
 // The steps that give a shard a new owner: clear, copy, admit and catch up.
 #include <algorithm>
 
+#include "base/planted.h"
 #include "base/text/quantities.h"
 #include "model/jobs/copy_records.h"
 #include "server/census/lost_shards.h"
@@ -82,6 +83,7 @@ void StepReplay::UploadFromBestDonor() {
     for (const NodeId donor : SourceFirst()) {
       if (IsDisplaced(best == NodeId() ? task_.source : best) && !IsDisplaced(donor)) best = donor;
     }
+    if (PLANTED(EmptiedCopyDonates)) best = ranked->best;
   }
   const ShardObservation* unread = nullptr;
   const bool omits = Waited(WaitCause::kTombstones) >= LongGrace(move_grace_);
@@ -257,7 +259,9 @@ void StepReplay::Leave(Code source, bool is_any_listed, const std::string& why_i
   if (task_.kind == TaskKind::kRepair) return Advance(TaskStep::kMerge);
   const bool was_read = MayDonate(task_.source);
   // Then perhaps no merge has shown that the destination runs on its recorded disk.
-  if (!was_read && Ask({Kind::kConfirm, task_.destination}) == nullptr) return;
+  if (!was_read && !PLANTED(DestinationUnconfirmed) &&
+      Ask({Kind::kConfirm, task_.destination}) == nullptr)
+    return;
   if (task_.kind == TaskKind::kMove) {
     const Owners leave =
         Disown(task_.source, {task_.destination}, was_read && source == Code::kUnlisted);
