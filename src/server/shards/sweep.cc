@@ -13,6 +13,7 @@
 #include "model/jobs/copy_records.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
+#include "server/census/lost_shards.h"
 
 namespace almanac::server {
 namespace {
@@ -28,6 +29,7 @@ SweepPlan PlanSweep(const model::Cluster& cluster, const CensusReport& report, W
                  {}};
   plan.job.disks_as_of = model::DisksAsOf(cluster);
   const auto busy = model::BusyShards(model::JobsOf(cluster));
+  const std::vector<ShardId> lost = LostShards(cluster);
   // A node that is down may hold a queue for a former owner's copy.
   const bool are_all_up = std::ranges::all_of(report.nodes, &DataNodeReport::is_listed);
   std::map<NodeId, decltype(model::BusyShards(model::JobsOf(cluster)))> busy_when_listed;
@@ -56,6 +58,9 @@ SweepPlan PlanSweep(const model::Cluster& cluster, const CensusReport& report, W
           (owners.emptied.empty() || record.origin != CopyOrigin::kFormerOwner))
         return;
     }
+    // See StepReplay::DeleteUnfinished().
+    if (record.origin == CopyOrigin::kUnfinished && std::ranges::binary_search(lost, record.shard))
+      return;
     const ListedCopy* held = listing.Find(record.shard);
     const bool is_listed = held != nullptr;
     const auto add = [&](model::TaskKind kind, const char* reason) {

@@ -164,5 +164,36 @@ TEST(JobRegressions, AnOldDiskReturnsAfterAllPointsWereDropped) {
   });
 }
 
+// A repair makes the emptied owner count as sound. Neither the sweep nor a new copy may then delete
+// the upload, which alone has the earlier points.
+TEST(JobRegressions, ACancelledUploadOutlivesItsSource) {
+  Play({kA}, [](Stage& stage) {
+    const auto run = [&](model::JobKind kind, const model::ShardTask& task) {
+      stage.Start({.kind = kind, .tasks = {task}});
+      stage.RunTo(TaskStep::kFinished);
+      return TaskOf(stage.world, stage.job).result;
+    };
+    const model::ShardTask copy{stage.shard, TaskKind::kAdd, kA, kB};
+    stage.Settle();
+    stage.world.on_uploaded = [&] {
+      stage.world.Commit(model::CancelTask{stage.job, 0});
+      stage.disks.Restart(kA, DiskKind::kNew, Duration(), seconds(5));
+    };
+    EXPECT_EQ(run(model::JobKind::kCopy, copy), TaskResult::kCancelled);
+    stage.world.on_uploaded = nullptr;
+    stage.RunUntil([&] { return stage.disks.is_settled(); });
+    stage.Write(3);
+    EXPECT_EQ(run(model::JobKind::kRepair, {stage.shard, TaskKind::kRepair}), TaskResult::kDone);
+    stage.RunFor(seconds(70));
+    EXPECT_EQ(model::JobsOf(stage.world.cluster()).last_id, stage.job) << "a sweep has started";
+    EXPECT_EQ(run(model::JobKind::kCopy, copy), TaskResult::kRefused);
+    EXPECT_THAT(TaskOf(stage.world, stage.job).detail, HasSubstr("`strays merge 2 1`"));
+    EXPECT_EQ(run(model::JobKind::kRepair, {stage.shard, TaskKind::kRetire, kB}),
+              TaskResult::kDone);
+    EXPECT_THAT(PointsOf(stage.world.node(kA), stage.shard),
+                ::testing::IsSupersetOf(stage.points()));
+  });
+}
+
 }  // namespace
 }  // namespace almanac::server::job_test

@@ -70,6 +70,8 @@ constexpr Bug kBugs[] = {
      "JobRegressions.ARepairMeetsOutdatedValues"},
     {"OldDiskBeatsEmptyCopy", "an old disk serves a shard whose points were all deleted", 0,
      "JobRegressions.AnOldDiskReturnsAfterAllPointsWereDropped"},
+    {"UploadOfLostShardDeleted", "a job deletes an upload that has a lost shard's points", 0,
+     "JobRegressions.ACancelledUploadOutlivesItsSource"},
     // Engine adapter.
     {"PendingForgottenOnStepDown", "a deposed leader does not fail pending requests", 0,
      "All/RaftTraps.DoNotCloseWithGuards/LeadershipLostWhileCommandsWait"},

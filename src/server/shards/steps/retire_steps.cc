@@ -3,8 +3,10 @@
 //
 // The steps that delete a copy. Only Erase() and Discard() do so without a proof that every
 // remaining owner has each of its values in flushed files.
+#include "base/planted.h"
 #include "base/text/quantities.h"
 #include "model/conditions/disks.h"
+#include "model/conditions/observations.h"
 #include "model/jobs/copy_records.h"
 #include "model/jobs/move_tasks.h"
 #include "server/shards/steps/step_replay.h"
@@ -101,6 +103,14 @@ void StepReplay::Withdraw() {
 }
 
 bool StepReplay::DeleteUnfinished(NodeId node) {
+  // The owners of a lost shard can count as sound again, although they have only later points.
+  const model::ShardNote* note = model::ObservationsOf(cluster_).notes.Find(task_.shard);
+  if (note != nullptr && note->presence == model::ShardPresence::kLost &&
+      !PLANTED(UploadOfLostShardDeleted)) {
+    GiveUp(TaskResult::kRefused, "the shard is lost, and the unfinished copy on " + Address(node) +
+                                     " may have its points; " + StrayAdvice(node));
+    return false;
+  }
   for (const NodeId owner : OwnersExcept(node, job_.absent)) {
     if (IsDisplaced(owner)) continue;
     const ShardObservation* listed = Ask({Kind::kList, owner}, {Code::kUnlisted, Code::kFailed});
