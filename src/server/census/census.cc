@@ -186,7 +186,7 @@ void Census::Meet(NodeId id) {
   }
   AskNodes([id](const Contact& contact) { return contact.node.id == id; }, Instant::min(),
            deadline);
-  AskActivity(Instant::min(), Urgency::kSparing, deadline);
+  AskActivity(Instant::min(), Urgency::kSparing, deadline, id);
   Publish();
 }
 

@@ -185,8 +185,8 @@ class Census {
   void AskNodes(const std::function<bool(const Contact&)>& is_asked, Instant stale_before,
                 Deadline deadline);
   /// Reads the statistics that are due, or were asked for before `not_before`, and waits for them.
-  /// Returns whether it had any to wait for.
-  bool AskActivity(Instant not_before, Urgency urgency, Deadline deadline);
+  /// Returns whether it had any to wait for. `only` selects a single node.
+  bool AskActivity(Instant not_before, Urgency urgency, Deadline deadline, NodeId only = {});
   /// These two need mutex_.
   [[nodiscard]] bool IsActivityDue(const Contact& contact, Instant now) const;
   /// Whether a node has returned since the contact's last read, which may have queued writes for

@@ -258,13 +258,13 @@ bool Census::IsActivityDue(const Contact& contact, Instant now) const {
          now - (is_suspect ? kSuspectActivityInterval : kActivityInterval - kRoundLead);
 }
 
-bool Census::AskActivity(Instant not_before, Urgency urgency, Deadline deadline) {
+bool Census::AskActivity(Instant not_before, Urgency urgency, Deadline deadline, NodeId only) {
   if (role() != CensusRole::kLeader) return false;
   const Instant began = env_.clock.Now();
   std::unique_lock lock(mutex_);
   std::map<ContactPtr, Instant> awaited;  // Each maps to the earliest acceptable read time.
   for (const auto& [id, contact] : contacts_) {
-    if (contact->has_responded != true) continue;
+    if (contact->has_responded != true || (only != NodeId() && id != only)) continue;
     const std::string& address = contact->node.tcp_address;
     // A node that has returned gets no clients until every other node was read.
     const bool is_needed = HasAnyReturnedSinceRead(*contact);

@@ -39,7 +39,12 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
     if (known && known.database->name == kMonitorDatabaseName) internal_bytes += held.size_bytes;
   }
   disk = IdentifyDisk(RecordedEpoch(*cluster, node), *this, std::nullopt);
-  if (previous == nullptr) return;
+  if (previous == nullptr) {
+    return ForEachKeptShard(*cluster, [&](const auto&, const auto&, const model::Shard& shard) {
+      if (shard.owners.Contains(node) && OmitsWrittenShard(node, shard.id))
+        unopened.insert(shard.id);
+    });
+  }
   // The leader creates a marker before it records it. Meanwhile, the changed disk looks like one
   // whose metadata was rolled back.
   if (disk.kind == model::DiskKind::kSame && disk.shown == 0 &&
@@ -59,6 +64,12 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
     if (copy.has_points()) check(copy.shard);
   }
   std::ranges::sort(lost);
+  for (const ShardId shard : previous->unopened) {
+    if (!listed.contains(shard) && model::FindShard(*cluster, shard)) unopened.insert(shard);
+  }
+  for (const ShardId shard : lost) {
+    if (follows_absence && previous->Find(shard) != nullptr) unopened.insert(shard);
+  }
 }
 
 const ListedCopy* ShardListing::Find(ShardId shard) const {

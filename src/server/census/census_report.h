@@ -69,6 +69,10 @@ struct ShardListing {
   /// The result of comparing `markers` with the disk that `cluster` records for the node.
   DiskFinding disk{};
   bool follows_absence = false;  ///< The node has been away since its previous listing.
+  /// Shards with points that the node has not listed since an absence, or since this server first
+  /// saw it: it has failed to open them. A copy that vanishes at another time may have been
+  /// dropped.
+  std::set<ShardId> unopened{};
 
   [[nodiscard]] const ListedCopy* Find(ShardId shard) const;
   /// Whether it omits a shard that `node` owned, and that had points, at the time of the listing.
@@ -190,7 +194,7 @@ struct ShardStanding {
   /// points.
   std::vector<NodeId> displaced{};
   std::vector<NodeId> unindexed{};   ///< Owners whose index lacks series that their files have.
-  std::vector<NodeId> unreadable{};  ///< The owners in `missing` that cannot read their copies.
+  std::vector<NodeId> unreadable{};  ///< The owners in `missing` that cannot open or read a copy.
 };
 
 struct ShardFault {
@@ -230,8 +234,8 @@ struct ShardTally {
   std::map<NodeId, std::size_t> displaced{};  ///< By node: the counts of ShardStanding::displaced.
   std::set<NodeId> outdated_listings{};       ///< Nodes whose next listing decides a finding.
   std::vector<std::string> split{};           ///< The databases for which model::IsSplit() holds.
-  /// For each node with a copy that stays unreadable: the owners that have a replica of such a
-  /// shard.
+  /// For each node with a copy that is unopened or stays unreadable: the owners that have a replica
+  /// of such a shard.
   std::map<NodeId, std::set<NodeId>> damaged{};
 };
 

@@ -125,7 +125,8 @@ void CountDamage(const CensusReport& report, ShardId shard, const ShardStanding&
                  ShardTally* tally) {
   if (standing.replicas.empty()) return;
   for (const NodeId node : standing.unreadable) {
-    if (report.Find(node)->listing->Find(shard)->stays_unreadable) {
+    const ListedCopy* listed = report.Find(node)->listing->Find(shard);
+    if (listed == nullptr || listed->stays_unreadable) {
       tally->damaged[node].insert(standing.replicas.begin(), standing.replicas.end());
     } else {
       tally->outdated_listings.insert(node);
@@ -159,7 +160,9 @@ ShardStanding Classify(const Judge& judge, const model::Shard& shard, std::uint3
   out.is_replicated = judged.copies.size() > 1;
   for (const JudgedCopy& copy : judged.copies) {
     OwnerListFor(copy.conditions, out).push_back(copy.id());
-    if (copy.conditions.Has(kUnreadable)) out.unreadable.push_back(copy.id());
+    const bool is_unopened = copy.conditions.Has(kMissing) && !copy.conditions.Has(kDisplaced) &&
+                             copy.node->listing->unopened.contains(shard.id);
+    if (is_unopened || copy.conditions.Has(kUnreadable)) out.unreadable.push_back(copy.id());
     if (copy.conditions.Has(kUnconfirmed)) out.unconfirmed.push_back(copy.id());
     if (copy.conditions.Has(kDisplaced) && !copy.conditions.Has(kDown) &&
         IsServedWithout(judge, judged, copy)) {
