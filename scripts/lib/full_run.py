@@ -37,14 +37,14 @@ _SUBJECTS = {
     "disks": "disk|emptied|refill|struck|lost_shards|fault_sweep|hidden|index",
     "jobs": "moves|job|no_loss|rebalance|planner|strays|outdated|stuck|transfers|delete|merge|unreachable",
     "answers": "answers|gateway|placement",
-    "reboots": "reboot|maintenance|catching_up|quick_return|continuous|former_holders|missed_writes",
-    "status": "status|verification|busy_shards|ordinary_life|advice",
+    "reboots": "reboot|maintenance|catching_up|return|continuous|former_holders|missed_writes",
+    "status": "status|verification|busy_shards|ordinary_life|advice|unfit",
     "matrix": "matrix",
     "other": "",
 }
 #: A test belongs to the first part of its build that matches. The last part of each build takes the rest.
 PARTS = [
-    Part("seeds", "release", "(cluster|raft)_seeds"),
+    Part("seeds", "release", "(absence|cluster|job|raft)_seeds"),
     Part("sources", "release", label="tidy"),
     Part("fake-repeats", "release", label=REPEATED, is_for_release=False),
     Part("fake-matrix", "release", "fake_nodes_matrix"),

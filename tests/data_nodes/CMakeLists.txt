@@ -171,6 +171,8 @@ almanac_gateway_test(real_nodes_gateways_test gateways_test 400 "real-nodes;long
 foreach(name answers_test moving_answers_test)
   almanac_gateway_test(real_nodes_gateway_${name} ${name} 2400 "real-nodes;long" BehindGateways --nodes real)
 endforeach()
+almanac_gateway_test(real_nodes_returns_test returns_test 1800 "real-nodes;long" --nodes real)
+almanac_gateway_test(real_nodes_unfit_nodes_test unfit_nodes_test 1200 "real-nodes;long" --nodes real)
 almanac_gateway_test(real_nodes_gateway_streams_test gateway_streams_test 1200 "real-nodes;long" --nodes real)
 almanac_gateway_test(real_nodes_gateway_lease_test continuous_queries_test 400 "real-nodes;long" --nodes real -k its_gateway)
 almanac_gateway_test(real_nodes_gateway_queries_test generated_queries_test 2400 "real-nodes;long" --nodes real)

@@ -63,7 +63,8 @@ class Client {
       History& history = hosts_[&host];
       for (const auto& [key, queue] : host.queues) history.had_queue_at[key.first] = now();
       if (!host.is_attached()) queues_hidden_at_ = now();
-      if (LacksPoints(host) || history.sender != nullptr) {
+      const bool has_been_away = history.sick_at != Instant::min();
+      if (LacksPoints(host) || history.sender != nullptr || (has_been_away && host.marker == 0)) {
         history.sick_at = std::max(history.sick_at, now());
       } else if (history.sick_at < now()) {
         history.can_go_unnoticed = false;
@@ -73,6 +74,10 @@ class Client {
         world_.trace().Add(host.name() + " is " + history.readiness, {});
       }
       if (readiness.gets_clients() && host.is_attached()) askers.insert(&host);
+      // A server that leads again begins with the queues that it has read last.
+      const bool may_wait =
+          has_been_away && !IsLeaderSettled() && history.readiness == "catching-up";
+      if (may_wait) history.sick_at = std::max(history.sick_at, now());
       if (!IsHealthy(host)) continue;
       ++counts_["a healthy node was asked"];
       if (!readiness.gets_clients()) Report(host, "is healthy, but " + history.readiness);

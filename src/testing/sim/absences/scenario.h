@@ -59,8 +59,9 @@ class Scenario {
     const bool keeps_connections = absence == kPause || absence == kNoNetwork;
     const bool ends_gateway = loses_power || absence == kGatewayRestart;
     const bool ends_node = !keeps_connections && absence != kGatewayRestart;
-    client_.NoteFault(host,
-                      keeps_connections && (time < kUnnoticedAbsence || host.has_spent_its_wait()));
+    const bool is_silent =
+        keeps_connections && (time < kUnnoticedAbsence || host.has_spent_its_wait());
+    client_.NoteFault(host, is_silent || (absence >= kEmptyDisk && host.marker == 0));
     host.SetPaused(absence == kPause);
     host.SetCut(loses_power || absence == kNoNetwork);
     if (ends_gateway) host.EndGateway();
