@@ -304,10 +304,28 @@ class Starts(unittest.TestCase):
         self.assert_start_fails("Wrong usage")
         self.host.shell(f"systemctl is-failed {UNIT}")
 
-    def test_a_gateway_that_would_be_redirected_to_itself_does_not_start(self):
-        self.host.shell(f"mkdir /run/systemd/system/{UNIT}.service.d; "
+    def use_another_group(self, bound, flags):
+        (self.host.root / "etc/default/influxd-gateway").write_text(
+            f"SSL_CERT_FILE=/etc/influxdb/authority.pem\nINFLUXDB_BIND_ADDRESS={bound}\n"
+            f"INFLUXD_GATEWAY_OPTIONS={flags}\n")
+        self.host.shell(f"mkdir -p /run/systemd/system/{UNIT}.service.d; "
                         "printf '[Service]\\nGroup=influxdb' >$_/group.conf; systemctl daemon-reload")
-        self.assert_start_fails("would connect to itself")
+
+    def test_a_gateway_that_would_be_redirected_to_itself_does_not_start(self):
+        for bound, flags in (("data1:8088", ""), ("data1:8088", "-node 10.99.0.1:8088"), (":8088", "--node=data1:8088"),
+                             (":8088", "-node :8088"), (":8088", "-node [::1]:8088")):
+            self.use_another_group(bound, flags)
+            self.assert_start_fails("would connect to itself")
+            self.host.shell(f"systemctl stop {UNIT}; journalctl --rotate --vacuum-size=1")
+
+    def test_any_group_works_if_the_gateway_calls_an_address_that_is_not_redirected(self):
+        self.host.shell("sed -i s/data1:8088/data1:9088/ /etc/influxdb/influxdb.conf; systemctl restart influxdb")
+        self.use_another_group(":8088", "-node data1:9088")
+        self.host.shell(f"systemctl start {UNIT}")
+        self.wait_answer("gateway")
+        # The same port in another network namespace, as with a node in a container.
+        self.use_another_group(":8088", "-node caller:8088")
+        self.host.shell(f"systemctl restart {UNIT}")
 
     def test_an_older_host_is_told_what_it_lacks(self):
         older = self.host.root / "usr/local/sbin/nft"
