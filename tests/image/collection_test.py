@@ -207,6 +207,12 @@ class Release(Case):
         for system in (("debian", "11"), ("ubuntu", "20.04"), ("rocky", "9.4"), ("", "")):
             self.assertRaisesRegex(Failure, "production_shell.md", self.system, *system)
 
+    def test_a_derivative_counts_as_its_debian(self):
+        fields = "ID=linuxmint\nID_LIKE=debian\nVERSION_ID=6\nARCHITECTURE=amd64\nDEBIAN_VERSION="
+        self.assertEqual(release.system_of("h", fields + "12.1")["name"], "debian")
+        for version in ("11.9", "bookworm/sid", ""):
+            self.assertRaisesRegex(Failure, "production_shell.md", release.system_of, "h", fields + version)
+
     def test_a_host_gets_the_static_build_where_the_dynamic_one_does_not_fit(self):
         def chosen(*system):
             build = common.choose_package(release.builds(self.folder, "almanac-x", self.system(*system)))

@@ -7,7 +7,8 @@ from pathlib import Path
 from ..module_utils.common import Failure, Json, run
 
 #: A shell command, because the module cannot even start with the Python of some other systems.
-SYSTEM_COMMAND = "cat /etc/os-release; echo; echo ARCHITECTURE=$(dpkg --print-architecture)"
+SYSTEM_COMMAND = ("cat /etc/os-release; echo; echo ARCHITECTURE=$(dpkg --print-architecture); "
+                  "echo DEBIAN_VERSION=$(cat /etc/debian_version)")
 _OLDEST_VERSIONS = {"debian": 12, "ubuntu": 22}
 
 
@@ -15,6 +16,9 @@ def system_of(host: str, output: str) -> dict[str, str]:
     """Reads the output of SYSTEM_COMMAND, and refuses an unsupported system."""
     fields = {key: value.strip("\"' \r") for key, value in re.findall(r"(?m)^(\w+)=(.*)", output)}
     name, major = fields.get("ID", ""), fields.get("VERSION_ID", "").partition(".")[0]
+    if name not in _OLDEST_VERSIONS and "debian" in fields.get("ID_LIKE", "").split():
+        # A derivative of a stable Debian has that release's libraries.
+        name, major = "debian", fields.get("DEBIAN_VERSION", "").partition(".")[0]
     if name not in _OLDEST_VERSIONS or not major.isdecimal() or int(major) < _OLDEST_VERSIONS[name]:
         raise Failure(f"{host}: it runs {fields.get('PRETTY_NAME', 'an unknown system')}, but the playbooks need "
                       "Debian 12, Ubuntu 22.04 or a later release of those; for other systems, follow the shell steps "
