@@ -44,8 +44,8 @@ def add_debian_13(root):
 class UsedHosts(kit.SiteTest):
     def test_hosts_are_reused_replaced_and_retired(self):
         for stage in (self.prepare, self.refuse_a_single_node, self.install, self.drop_users,
-                      self.refuse_a_failing_backend, self.replace_a_host, self.reinstall_a_system,
-                      self.replace_the_admin_host, self.retire_one_of_three):
+                      self.refuse_a_failing_backend, self.accept_absent_backends, self.replace_a_host,
+                      self.reinstall_a_system, self.replace_the_admin_host, self.retire_one_of_three):
             print(stage.__name__, file=sys.stderr)
             stage()
 
@@ -128,9 +128,26 @@ class UsedHosts(kit.SiteTest):
     def refuse_a_failing_backend(self):
         self.hosts["db2"].shell("nft 'table ip wall { chain out { type filter hook output priority 0; "
                                 "meta skuid haproxy ip daddr db3 tcp dport 8086 reject; }; }'")
+        self.admin.shell("systemctl disable --now influxd-backup.timer")
         self.play(failure="db2: HAProxy's check of data/db3:8088 at .* fails")
-        self.hosts["db2"].shell("nft delete table ip wall")
+        self.admin.shell("systemctl is-active influxd-backup.timer")
         self.assertTrue(self.client("reader").query("SELECT count(v) FROM telegraf..counted", "db1"))
+
+    def accept_absent_backends(self):
+        """The operator has disabled the failing backend, and a meta server has lost its peers."""
+        def tell_haproxy(verb):
+            self.hosts["db2"].shell("python3 -c \"import socket; link = socket.socket(socket.AF_UNIX); "
+                                    "link.connect('/run/haproxy-influxdb.sock'); "
+                                    f"link.sendall(b'{verb} server data/db3:8088\\n'); link.recv(99)\"")
+        tell_haproxy("disable")
+        self.hosts["db3"].shell("nft 'table ip wall { chain in { type filter hook input priority 0; "
+                                "tcp dport 8089 tcp flags psh drop; tcp sport 8089 tcp flags psh drop; }; }'")
+        self.play()
+        self.assert_printed("the meta node on db3 is not ready")
+        for name in ("db2", "db3"):
+            self.hosts[name].shell("nft delete table ip wall")
+        tell_haproxy("enable")
+        self.wait_for_ok()
 
     def replace_a_host(self):
         """The power goes between two requests, because no cluster can save one that the dead host had begun."""

@@ -116,11 +116,7 @@
       almanac.cluster.host:
         step: balance
 
-    - name: Check that it reaches every node
-      almanac.cluster.host:
-        step: check_backends
-
-- name: Finish
+- name: Schedule the backups
   hosts: localhost
   gather_facts: false
   any_errors_fatal: true
@@ -129,6 +125,21 @@
       almanac.cluster.cluster:
         step: schedule_backup
 
+# After all changes, so that one faulty route does not leave the cluster without its other load balancers or backups.
+- name: Check the load balancers
+  hosts: almanac_balancer
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Check that each reaches every node
+      almanac.cluster.host:
+        step: check_backends
+
+- name: Finish
+  hosts: localhost
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
     - name: Check the status, a write and a query
       almanac.cluster.cluster:
         step: verify

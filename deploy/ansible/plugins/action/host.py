@@ -81,8 +81,16 @@ class ActionModule(Step):
             self.report(f"{self.host}: the load balancer now has the address {moved} for {host}")
 
     def check_backends(self) -> None:
-        self._call("check_backends", names=[*(f"data/{address(host, 'data')}" for host in self.site.groups["data"]),
-                                            *(f"meta/{host}" for host in self.site.groups["meta"])])
+        """Fails only for a fault between the load balancer and a node. `status` judges the nodes themselves."""
+        names = []
+        for service in CONFIGS:
+            for host in self.site.groups[service]:
+                if self.cluster().is_serving(host, service):
+                    names.append(f"{service}/{address(host, service) if service == 'data' else host}")
+                else:
+                    self.warn(f"the {service} node on {host} is not ready, so this run cannot check that the load "
+                              "balancers reach it")
+        self._call("check_backends", names=names)
 
     def retire(self) -> None:
         found = self._call("retire", services=self.site.services(self.host), directory=str(self.site.directory))

@@ -168,6 +168,8 @@ def check_backends(names: list[str]) -> None:
         for name in names:
             if not (found := backends.get(name)):
                 yield f"HAProxy lacks the backend {name}; see journalctl -u haproxy"
+            elif found["status"] == "MAINT":  # The operator has disabled it, which also stops its checks.
+                continue
             elif not found["check_status"].endswith("L7OK") and found["check_code"] != "409":
                 yield (f"HAProxy's check of {name} at {found['addr']} fails ({found['check_desc'] or found['status']})"
                        "; check that node, the firewalls, and the address of that name on this host")

@@ -77,17 +77,27 @@ class Cluster:
         owners = [lease["owner"] for lease in self.ask("leases")["leases"] if lease["name"] == "continuous_querier"]
         return [host_of(node["tcpAddr"]) for node in self.ask("show")["data"] or [] if node["id"] in owners]
 
+    def is_serving(self, host: str, service: str) -> bool:
+        """Makes a load balancer's check of a node from the admin host."""
+        port, path = {"meta": (8091, "/ready"), "data": (8086, "/ping")}[service]
+        with contextlib.suppress(OSError, http.client.HTTPException), self._connect(f"{host}:{port}", 10) as link:
+            link.request("GET", path)
+            return link.getresponse().status < 300
+        return False
+
+    def _connect(self, target: str, timeout: float) -> "contextlib.closing[http.client.HTTPSConnection]":
+        context = ssl.create_default_context(cafile=self.site.directory / "authority.pem")
+        return contextlib.closing(http.client.HTTPSConnection(target, timeout=timeout, context=context))
+
     def post(self, url: str, path: str, body: str = "", **parameters: str) -> Json:
         """Retries for a minute, because a new user, node or load balancer needs a moment."""
-        context = ssl.create_default_context(cafile=self.site.directory / "authority.pem")
         token = base64.b64encode(f"almanac:{self.site.secret('almanac')}".encode()).decode()
         text = ""
 
         def is_accepted() -> bool:
             nonlocal text
-            link = http.client.HTTPSConnection(url.removeprefix("https://"), timeout=30, context=context)
             try:
-                with contextlib.closing(link):
+                with self._connect(url.removeprefix("https://"), 30) as link:
                     link.request("POST", f"{path}?{urllib.parse.urlencode(parameters)}", body,
                                  {"Authorization": f"Basic {token}"})
                     response = link.getresponse()
