@@ -9,13 +9,15 @@ import argparse
 import collections
 import concurrent.futures
 import contextlib
+import functools
+import itertools
 import os
 import statistics
 import subprocess
 import sys
 import time
 import urllib.parse
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 
 from move_bench import verdict
@@ -29,10 +31,12 @@ BATCH, BATCHES = 5000, 8
 CLIENTS, QUERIES_PER_CLIENT = 80, 4
 AGGREGATES = "SELECT count(v), min(v), max(v), mean(v), sum(v) FROM m"
 START = 1_700_000_000 * 10**9
+Seconds = dict[str, list[float]]
 
 
-def start_nodes(stack: contextlib.ExitStack, bin_dir: str, program: data_node.Program,
+def start_nodes(stack: contextlib.ExitStack, bin_dir: str, builds: dict[str, str], program: data_node.Program,
                 uses_tls: bool) -> tuple[data_node.DataNode, list[gated_node.GatedNode]]:
+    """`builds` maps each database behind gateways to the folder with their program."""
     cluster = stack.enter_context(pc.Cluster(bin_dir, 1, {"data-use-tls": uses_tls, "data-insecure-tls": True}))
     cluster.form()
     pem = os.path.join(cluster.root, "node.pem")
@@ -40,44 +44,65 @@ def start_nodes(stack: contextlib.ExitStack, bin_dir: str, program: data_node.Pr
                     "-subj", "/CN=node", "-out", pem, "-keyout", pem], check=True, capture_output=True)
     settings = data_node.Settings(tcp_tls=(pem, pem) if uses_tls else None, announce_interval="3s", index="tsi1")
     asker, *bare = (data_node.DataNode(program, f"{cluster.root}/data{n}", settings) for n in range(3))
-    gated = [gated_node.GatedNode(bin_dir, program, f"{cluster.root}/gated{n}", settings) for n in range(2)]
+    owners, gated = {"bare": bare}, []
+    for database, programs in builds.items():
+        pair = [gated_node.GatedNode(programs, program, f"{cluster.root}/{database}{n}", settings) for n in range(2)]
+        owners[database] = [*pair]
+        gated += pair
     for owner in gated:
         stack.callback(owner.gateway.remove)
     for node in (asker, *bare, *gated):
         stack.callback(node.kill)
         cluster.ctl("add-data", node.start().tcp).check_returncode()
-    for database, homes in zip(DATABASES, ([node.tcp for node in bare], [node.tcp for node in gated]), strict=True):
+    for database, homes in owners.items():
         asker.query(f"CREATE DATABASE {database} WITH REPLICATION 2")
-        cluster.ctl("placement", "together", "-db", database, "-on", ",".join(homes)).check_returncode()
+        cluster.ctl("placement", "together", "-db", database, "-on",
+                    ",".join(node.tcp for node in homes)).check_returncode()
     pc.wait_for("the leader marks the disks", lambda: all(node.markers() for node in (*bare, *gated)), 60, 0.5)
     return asker, gated
 
 
-def compare(label: str, goal: float, pairs: int, action: Callable[[str], object]) -> None:
-    seconds: dict[str, list[float]] = {database: [] for database in DATABASES}
-    for number in range(pairs):
-        for database in DATABASES[::1 if number % 2 else -1]:
+def time_in_turn(databases: Sequence[str], rounds: int, action: Callable[[str], object]) -> Seconds:
+    seconds: Seconds = {database: [] for database in databases}
+    for order in itertools.islice(itertools.cycle(itertools.permutations(databases)), rounds):
+        for database in order:
             began = time.perf_counter()
             action(database)
             seconds[database].append(time.perf_counter() - began)
-    ratios = [gated / bare for bare, gated in zip(*seconds.values(), strict=True)]
-    low, median, high = statistics.quantiles(ratios)
-    print(f"{label}: bare {1000 * statistics.median(seconds['bare']):.1f} ms; with gateways {median:.2f} times as long "
-          f"(quartiles {low:.2f} and {high:.2f} of {pairs} pairs), goal {goal}: {verdict(median <= goal)}", flush=True)
+    return seconds
 
 
-def measure(asker: data_node.DataNode, name: str, rounds: int) -> None:
+def paired_ratio(figures: list[float], baselines: list[float]) -> tuple[float, str]:
+    """The median, and a text that also has the quartiles."""
+    low, median, high = statistics.quantiles(a / b for a, b in zip(figures, baselines, strict=True))
+    return median, f"{median:.2f} (quartiles {low:.2f} and {high:.2f} of {len(figures)} pairs)"
+
+
+def report(label: str, goal: float, seconds: Seconds) -> None:
+    print(f"{label}: bare {1000 * statistics.median(seconds['bare']):.1f} ms")
+    for database in sorted(seconds.keys() - {"bare"}):
+        median, text = paired_ratio(seconds[database], seconds["bare"])
+        print(f"  time, {database} over bare: {text}, goal {goal}: {verdict(median <= goal)}", flush=True)
+
+
+def measure(asker: data_node.DataNode, gated: list[gated_node.GatedNode], databases: Sequence[str],
+            rounds: int) -> Iterator[tuple[str, float, Seconds]]:
+    """Yields each load's name, its goal against bare nodes, and its times."""
     def query(database: str, statement: str) -> None:
         status, body = asker.request("GET", "/query?" + urllib.parse.urlencode({"db": database, "q": statement}))
         if status != 200 or b'"values"' not in body:
             raise pc.ClusterError(f"{statement}: {status} {body[:200]!r}")
-    for database in DATABASES:
+    for database in databases:
         asker.write(database, data_node.points(BATCH * BATCHES, START, 10**6), consistency="all")
         asker.write(database, data_node.points(100, START, measurement="small"), consistency="all")
     batch = "\n".join(data_node.points(BATCH, START, 10**6, "written"))
-    compare(f"{name}, count of 100 points", 1.25, 50 * rounds, lambda db: query(db, "SELECT count(v) FROM small"))
-    compare(f"{name}, query of {BATCH * BATCHES} points", 1.1, rounds, lambda db: query(db, "SELECT v FROM m"))
-    compare(f"{name}, write of {BATCH} points", 1.1, 10 * rounds, lambda db: asker.write(db, batch, consistency="all"))
+    timed = functools.partial(time_in_turn, databases)
+    yield "count of 100 points", 1.25, timed(50 * rounds, lambda db: query(db, "SELECT count(v) FROM small"))
+    yield f"query of {BATCH * BATCHES} points", 1.1, timed(rounds, lambda db: query(db, "SELECT v FROM m"))
+    yield f"write of {BATCH} points", 1.1, timed(10 * rounds, lambda db: asker.write(db, batch, consistency="all"))
+    for pair in zip(gated[::2], gated[1::2], strict=True):
+        if sum(node.gateway.metrics()["reads_total"] for node in pair) < 50 * rounds:
+            sys.exit("the queries did not pass through the gateways")
 
 
 def crowd(asker: data_node.DataNode, gated: list[gated_node.GatedNode], rounds: int) -> None:
@@ -106,24 +131,29 @@ def crowd(asker: data_node.DataNode, gated: list[gated_node.GatedNode], rounds: 
           f"{verdict(behind <= bare)}", flush=True)
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("-bin", required=True)
-    parser.add_argument("-rounds", type=int, default=12, choices=range(2, 1000), metavar="N")
-    options = parser.parse_args()
+def prepare() -> data_node.Program:
+    """Enters a network namespace, and returns the real data node."""
     program = data_node.real_program()
     if program is None:
         sys.exit(f"set {data_node.VARIABLE} to the reference's influxd")
     if problem := gated_node.enter_namespace():
         sys.exit(problem)
+    return program
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("-bin", required=True)
+    parser.add_argument("-rounds", type=int, default=12, choices=range(2, 1000), metavar="N")
+    options = parser.parse_args()
+    bin_dir, program = os.path.abspath(options.bin), prepare()
     for name in ("plain", "TLS"):
         with contextlib.ExitStack() as stack:
-            asker, gated = start_nodes(stack, os.path.abspath(options.bin), program, name == "TLS")
-            measure(asker, name, options.rounds)
+            asker, gated = start_nodes(stack, bin_dir, {"gated": bin_dir}, program, name == "TLS")
+            for load, goal, seconds in measure(asker, gated, DATABASES, options.rounds):
+                report(f"{name}, {load}", goal, seconds)
             if name == "TLS":
                 crowd(asker, gated, options.rounds // 2)
-            if sum(node.gateway.metrics()["reads_total"] for node in gated) < 50 * options.rounds:
-                sys.exit("the queries did not pass through the gateways")
 
 
 if __name__ == "__main__":
