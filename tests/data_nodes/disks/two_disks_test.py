@@ -1,11 +1,12 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""One owner is emptied, and the other returns on an old volume during the refill. Real nodes use TLS."""
+"""A shard is lost during a job, and a copy that the job leaves has its points. Real nodes use TLS."""
 import re
 import shlex
+import time
 
 import scenario
-from job_kit import DATABASE, SWEEPING, numbers_on
+from job_kit import DATABASE, SLOW, SWEEPING, bulk, numbers_on
 from scenario import data_node, pc
 from status_kit import codes, wait_status
 from tls_kit import TlsCase
@@ -22,10 +23,13 @@ def commands_in(text):
 
 
 class DoubleLoss(TlsCase, VolumeCase):
+    def form_with(self, keys):
+        self.form(data_node.Settings(quick_handoff=True, announce_interval="300ms", index="tsi1"), keys,
+                  uses_tls=scenario.REAL is not None)
+
     def lose_both(self, keys):
         """Leaves NEWEST on the disowned node, and OLDEST on the owner. Returns the owner's volume with all points."""
-        self.form(data_node.Settings(quick_handoff=True, announce_interval="300ms", index="tsi1"),
-                  {"move-grace": "6s", **keys}, uses_tls=scenario.REAL is not None)
+        self.form_with({"move-grace": "6s", **keys})
         self.emptied, self.owner = self.add(), self.add()
         self.cluster.create_database(DATABASE, 2)
         write_to_all(self.owner, OLDEST)
@@ -86,6 +90,33 @@ class DoubleLoss(TlsCase, VolumeCase):
         self.assertNotIn("warning", merged.stderr)
         self.assert_only_on([self.owner], range(3000))
         self.heal(range(3000))
+
+    def test_the_sweep_keeps_a_cancelled_upload_whose_source_is_emptied(self):
+        self.form_with({**SWEEPING, **SLOW})
+        owner = self.add()
+        self.cluster.create_database(DATABASE, 1)
+        write_to_all(owner, OLDEST)
+        owner.write(DATABASE, bulk())
+        holder = self.add()
+        self.cluster.let_the_leader_see()
+        job = self.start_move(owner, holder)
+        self.wait_job(job, "checks its upload", lambda job: "comparing" in str(job))
+        holder.kill()
+        self.cluster.must("jobs", "cancel", str(job))
+        self.assert_ends(job, "cancelled")
+        self.swap(owner)
+        wait_status(self.cluster, "the loss", lambda found: "shards-lost" in codes(found), 60)
+        holder.start()
+        write_to_all(owner, MIDDLE)
+        self.cluster.let_the_leader_see()
+        self.assertIn("unfinished", self.cluster.must("strays"))
+        self.assert_ends(self.start("entropy", "repair", "1"))  # The owner's copy now counts as sound.
+        self.cluster.let_the_leader_see()
+        time.sleep(4)  # Sweeps run meanwhile.
+        self.assertIn(1, holder.shards())
+        merge, _ = commands_in(self.cluster.ctl("status").stdout)
+        self.cluster.must(*merge, "-y", "-wait", "120s")
+        self.assert_only_on([owner], range(2000))
 
 
 if __name__ == "__main__":
