@@ -182,7 +182,7 @@ class Readiness(Case):
         self.wait_readiness(emptied, "ok")
         self.assertEqual(self.owners(), {emptied})
 
-    def test_copies_that_the_same_disk_lacks_take_no_node_out(self):
+    def test_copies_that_the_same_disk_lacks_start_no_refill_but_cost_the_clients(self):
         first, second = self.begin(2, REFILLING)
         first.write(DATABASE, lines(range(1000), day=1), consistency="all")
         self.cluster.let_the_leader_see()
@@ -190,10 +190,11 @@ class Readiness(Case):
         wait_status(self.cluster, "a warning", lambda found: found["shards"]["under_replicated"] == 1
                     and "data-node-catching-up" not in codes(found))
         self.cluster.let_the_leader_see()
-        self.assertEqual([self.readiness(node.tcp) for node in (first, second)], ["ok", "ok"])
+        self.assertEqual([self.readiness(node.tcp) for node in (first, second)], ["ok", "incomplete"])
         self.assertEqual(self.jobs(), [])
         self.assert_ends(self.start("heal"))
         self.assert_only_on([first, second], shard=2)
+        self.wait_readiness(second, "ok")
 
 
 if __name__ == "__main__":
