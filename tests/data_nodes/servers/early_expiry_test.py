@@ -53,12 +53,14 @@ class EarlyExpiry(unittest.TestCase):
         self.write(41, 75)
         self.keep_for(30)
         self.wait_for_shards({1})
+        self.assertEqual(self.delete(2, leader), "")
         for server in (others[0], leader):
             cluster.must("transfer-leader", server.http)
             self.assertIs(cluster.leader(), server)
             self.assertEqual(self.delete(1, others[1]), 307)
             self.assertIn("has not expired by the clocks of most hosts", self.delete(1, server))
-            self.assertEqual(self.delete(2, server), "")
+            if server is not leader:   # This dates the deletion 40 days back, so the next leader may prune the group.
+                self.assertEqual(self.delete(2, server), "")
         time.sleep(12)
         texts = [reason["text"] for reason in status(cluster)["reasons"] if reason["code"] == "expiry-refused"]
         self.assertEqual([text.split()[2] for text in texts], sorted(node.tcp for node in nodes))
