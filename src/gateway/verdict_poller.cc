@@ -57,13 +57,18 @@ void VerdictPoller::Update() {
 
 void VerdictPoller::BeginRound() {
   verdict_id_.clear();
-  failure_ = "no meta server is the leader";
+  failure_ = "none of the listed meta servers is the leader";
   const auto text = std::make_shared<Result<std::string>>();
   const std::string path = env_.config.meta_dir + "/client.json";
   const Task then = UnlessSuperseded([this, text, path] {
     servers_ = http::JsonTexts(http::ParseJsonObject(text->value_or("")), "MetaServers");
     std::erase_if(servers_, [](const std::string& each) { return !ParseHostPort(each); });
-    if (servers_.empty()) servers_ = env_.default_servers;
+    if (servers_.empty()) {
+      servers_ = env_.default_servers;
+    } else if (!std::exchange(has_compared_lists_, true) && !env_.default_servers.empty() &&
+               std::ranges::find_first_of(servers_, env_.default_servers) == servers_.end()) {
+      log::Warn("-meta-servers names none of the node's meta servers; check it", {{"file", path}});
+    }
     if (servers_.empty()) {
       return PauseRound(*text ? path + " names no meta server; run add-data"
                               : "cannot read the node's meta servers: " + text->error().message);

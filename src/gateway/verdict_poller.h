@@ -59,6 +59,7 @@ class VerdictPoller {
   std::string failure_;  ///< The most telling one of this round.
   std::string logged_failure_;
   std::optional<Instant> wait_end_;
+  bool has_compared_lists_ = false;
   bool is_hurried_ = false;  ///< Reads may be waiting for this round.
   std::uint64_t attempt_ = 0;
   WorkerPool reader_{"servers", 1, 4};  ///< The node's disk must not be able to stall the loop.

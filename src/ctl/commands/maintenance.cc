@@ -136,6 +136,7 @@ class MaintenanceRun {
                         TextsIn(*step, "obstacles")});
     }
     WaitForLoadBalancers(*step, "load balancers to take it back");
+    for (const std::string& warning : TextsIn(*step, "warnings")) invocation_.Warn(warning);
     invocation_.Report("Maintenance has ended: " + DescribeStepNode(*step) + " is ready",
                        FieldsOf(*step));
     return {};

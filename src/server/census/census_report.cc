@@ -8,10 +8,50 @@
 #include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "datanode/marker.h"
+#include "model/conditions/observations.h"
 #include "model/lookups.h"
 #include "server/census/lost_shards.h"
 
 namespace almanac::server {
+namespace {
+
+bool AwaitsRepair(const model::Cluster& cluster, NodeId node, ShardId shard) {
+  const model::ShardNote* note = model::ObservationsOf(cluster).notes.Find(shard);
+  const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard);
+  return (note != nullptr && std::ranges::count(note->missed_by, node) > 0) ||
+         (verdict != nullptr &&
+          std::ranges::count(verdict->incomplete, node, &model::IncompleteCopy::node) > 0);
+}
+
+/// A shard stays in the result if a write creates its copy again, until that copy is repaired.
+std::set<ShardId> FindUnopened(NodeId node, const ShardListing& listing,
+                               const ShardListing* previous) {
+  const model::Cluster& cluster = *listing.cluster;
+  std::set<ShardId> shards;
+  if (previous == nullptr) {
+    ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
+      if (shard.owners.Contains(node) && listing.OmitsWrittenShard(node, shard.id))
+        shards.insert(shard.id);
+    });
+  } else {
+    for (const ShardId shard : previous->unopened) {
+      if (previous->Find(shard) == nullptr || AwaitsRepair(cluster, node, shard))
+        shards.insert(shard);
+    }
+    for (const ShardId shard : listing.lost) {
+      if (listing.follows_absence && previous->Find(shard) != nullptr) shards.insert(shard);
+    }
+  }
+  // A change of disk has conditions of its own.
+  std::erase_if(shards, [&](ShardId shard) {
+    const model::ShardView found = model::FindShard(cluster, shard);
+    return !found || !found.owners->Contains(node) || listing.disk.kind >= model::DiskKind::kNew ||
+           model::DisksOf(cluster).IsDisplaced(shard, node);
+  });
+  return shards;
+}
+
+}  // namespace
 
 void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard>& listed,
                         const ShardListing* previous, Instant now) {
@@ -40,10 +80,8 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
   }
   disk = IdentifyDisk(RecordedEpoch(*cluster, node), *this, std::nullopt);
   if (previous == nullptr) {
-    return ForEachKeptShard(*cluster, [&](const auto&, const auto&, const model::Shard& shard) {
-      if (shard.owners.Contains(node) && OmitsWrittenShard(node, shard.id))
-        unopened.insert(shard.id);
-    });
+    unopened = FindUnopened(node, *this, nullptr);
+    return;
   }
   // The leader creates a marker before it records it. Meanwhile, the changed disk looks like one
   // whose metadata was rolled back.
@@ -64,12 +102,7 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
     if (copy.has_points()) check(copy.shard);
   }
   std::ranges::sort(lost);
-  for (const ShardId shard : previous->unopened) {
-    if (!listed.contains(shard) && model::FindShard(*cluster, shard)) unopened.insert(shard);
-  }
-  for (const ShardId shard : lost) {
-    if (follows_absence && previous->Find(shard) != nullptr) unopened.insert(shard);
-  }
+  unopened = FindUnopened(node, *this, previous);
 }
 
 const ListedCopy* ShardListing::Find(ShardId shard) const {

@@ -245,6 +245,11 @@ void Judge::AddMissedWrites(JudgedShard* judged) const {
     copy.conditions.Set(kBehind,
                         copy.node->awaits_queues || copy.node->behind.contains(judged->id));
     copy.conditions.Set(kWritesMissed, copy.node->missed_writes.contains(judged->id));
+    // Writes have created an unopened copy again, so it certainly lacks the earlier points.
+    if (copy.conditions.HasAny({kWritesMissed, kIncomplete}) && copy.node->listing &&
+        copy.node->listing->unopened.contains(judged->id) && !copy.conditions.Has(kMissing)) {
+      copy.conditions.Set(kBehind);
+    }
     copy.conditions.Set(kQueued, queued_.contains({copy.id(), judged->id}));
     copy.conditions.Set(kHandoffDropped, has_dropped && (targets == census().dropped_for.end() ||
                                                          targets->second.contains(copy.id())));

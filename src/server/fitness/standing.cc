@@ -125,8 +125,8 @@ void CountDamage(const CensusReport& report, ShardId shard, const ShardStanding&
                  ShardTally* tally) {
   if (standing.replicas.empty()) return;
   for (const NodeId node : standing.unreadable) {
-    const ListedCopy* listed = report.Find(node)->listing->Find(shard);
-    if (listed == nullptr || listed->stays_unreadable) {
+    const ShardListing& listing = *report.Find(node)->listing;
+    if (listing.unopened.contains(shard) || listing.Find(shard)->stays_unreadable) {
       tally->damaged[node].insert(standing.replicas.begin(), standing.replicas.end());
     } else {
       tally->outdated_listings.insert(node);
@@ -160,8 +160,8 @@ ShardStanding Classify(const Judge& judge, const model::Shard& shard, std::uint3
   out.is_replicated = judged.copies.size() > 1;
   for (const JudgedCopy& copy : judged.copies) {
     OwnerListFor(copy.conditions, out).push_back(copy.id());
-    const bool is_unopened = copy.conditions.Has(kMissing) && !copy.conditions.Has(kDisplaced) &&
-                             copy.node->listing->unopened.contains(shard.id);
+    const bool is_unopened = copy.conditions.HasAny({kMissing, kWritesMissed, kIncomplete}) &&
+                             copy.node->listing && copy.node->listing->unopened.contains(shard.id);
     if (is_unopened || copy.conditions.Has(kUnreadable)) out.unreadable.push_back(copy.id());
     if (copy.conditions.Has(kUnconfirmed)) out.unconfirmed.push_back(copy.id());
     if (copy.conditions.Has(kDisplaced) && !copy.conditions.Has(kDown) &&

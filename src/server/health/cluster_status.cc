@@ -163,6 +163,17 @@ void AddUnsafeQueriers(const ClusterFacts& facts, ClusterStatus* status) {
   status->reasons.push_back(std::move(reason));
 }
 
+/// While DNS fails, a server that seems lost may be running too.
+void BlameDnsFirst(ClusterStatus* status) {
+  for (HealthReason& reason : status->reasons) {
+    if (reason.code != "peer-down" && reason.code != "no-leader") continue;
+    reason.advice =
+        "DNS fails, so the servers may be running without finding each other; repair the name "
+        "server first";
+    for (auto& command : reason.dangerous) command.is_premature = true;
+  }
+}
+
 /// The verified shards, less those with a handoff queue, whose points may be on no replica yet.
 std::size_t CountVerified(const ClusterFacts& facts) {
   const CensusReport& census = *facts.health.census;
@@ -223,6 +234,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   for (HealthReason& reason : DataNodeReasons(facts)) status.reasons.push_back(std::move(reason));
   for (HealthReason& reason : ClockReasons(facts)) status.reasons.push_back(std::move(reason));
   for (const HealthReason& reason : facts.refused_expiries) status.reasons.push_back(reason);
+  if (std::ranges::any_of(census.nodes, &DataNodeReport::is_unresolved)) BlameDnsFirst(&status);
   AddUnregistered(facts, &status.reasons);
   AddCertificates(facts, &status);
   if (!health.leader_http.empty()) status.notes = StatusNotes(facts, status.servers);

@@ -15,7 +15,7 @@
 #include "model/conditions/observations.h"
 #include "server/census/catch_up_watch.h"
 #include "server/census/lost_shards.h"
-#include "server/fitness/judge.h"
+#include "server/fitness/readiness.h"
 #include "server/health/capacity_reason.h"
 #include "server/health/losses.h"
 
@@ -357,6 +357,15 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
     const fitness::Conditions is = judge.OfNode(node.node.id);
     AddListing(facts, node, is, is_leader, &list);
     AddReturn(node, is, &list);
+    if (is.Has(kDamaged) && !is.Has(kDown) && ReadinessOf(judge, node.node.id).gets_clients()) {
+      list.Add(node.node.id,
+               {.code = "data-node-damaged",
+                .text = DataNodeName(node) +
+                        " lacks a readable copy of a shard, but too few other nodes are ready to "
+                        "take its clients, so their queries miss points",
+                .advice = "bring the other nodes back into service, and repair the copy",
+                .commands = {"influxd-ctl heal"}});
+    }
     // A refilled copy counts as a replica before its task has ended.
     if (is.Has(kRefilling) && census.shards->under_replicated + census.shards->unavailable == 0) {
       list.Add(node.node.id,

@@ -123,6 +123,17 @@ TEST_F(NodeReasonsTest, TheAdviceForADownNodeNamesAGatewayOnlyIfItHadOne) {
   EXPECT_THAT(Assessed().reasons.at(0).advice, ::testing::HasSubstr("its host and its gateway"));
 }
 
+TEST_F(NodeReasonsTest, WhileDnsFailsNoAdviceGivesUpANodeOrAServer) {
+  node_.state = DataNodeState::kDown;
+  node_.is_unresolved = true;
+  facts_.health.raft.reset();
+  EXPECT_EQ(CodesNow(), (Codes{"no-leader", "data-node-unresolved"}));
+  for (const HealthReason& reason : Assessed().reasons) {
+    EXPECT_THAT(reason.advice, ::testing::HasSubstr("repair the name server"));
+    EXPECT_TRUE(reason.dangerous.empty());
+  }
+}
+
 TEST_F(NodeReasonsTest, TheAdviceForASilentNodeNamesTheWaitForAVanishedServer) {
   facts_.health.silent_nodes = {"a:8086"};
   EXPECT_THAT(Assessed().reasons.at(0).advice, ::testing::HasSubstr("#data-nodes-hang-after"));

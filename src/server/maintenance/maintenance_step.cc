@@ -33,6 +33,7 @@ class MaintenanceStep {
             });
     if (!done) return tl::unexpected(done.error());
     ReadMetadata();
+    if (census_) WarnOfLastingFaults();
     for (const auto& mark : model::MaintenanceOf(*cluster_).marks) {
       if (mark.node == request_.node && IsMarked(mark.node)) outcome_.until = WallTime{mark.until};
     }
@@ -40,6 +41,21 @@ class MaintenanceStep {
   }
 
  private:
+  /// No wait ends these faults, so they are no obstacle.
+  void WarnOfLastingFaults() {
+    using enum fitness::Condition;
+    const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
+    const bool is_end = request_.action == MaintenanceAction::kEnd;
+    for (const DataNodeReport& node : census_->nodes) {
+      const std::string why = WhyUnfit(judge.OfNode(node.node.id).Among({kDamaged, kWrongClock}),
+                                       fitness::Purpose::kClients, node.node.tcp_address);
+      if (why.empty() || is_end != (node.node.id == request_.node)) continue;
+      outcome_.warnings.push_back(
+          why + (is_end ? "; until then, it gets no clients if other nodes can take them"
+                        : "; otherwise it may get clients during this maintenance"));
+    }
+  }
+
   Status StartOrConfirm() {
     AwaitQuerier(env_, request_, &outcome_);
     if (Status checked = request_.is_server ? CheckServer() : CheckDataNode(); !checked) {

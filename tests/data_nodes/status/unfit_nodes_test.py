@@ -42,17 +42,24 @@ class UnfitNodes(gateway_kit.GatewayCase):
         self.cluster.nodes[0].kill()
         self.cluster.nodes[0].start()
         self.wait_readiness(damaged, "incomplete")
-        self.cluster.must("maintenance", "end", damaged.tcp)
-        sound.kill()
+        ended = self.cluster.ctl("maintenance", "end", damaged.tcp)
+        self.assertEqual((ended.returncode, "(damaged)" in ended.stderr), (0, True), ended.stderr)
+        clock_kit.shift_clock(sound, -7200)
         self.wait_readiness(damaged, "ok")
-        sound.start()
+        self.assertIn("data-node-damaged", codes(status(self.cluster)))
+        clock_kit.shift_clock(sound, 0)
         self.wait_readiness(damaged, "incomplete")
         self.assertIn("move the shard's data and WAL directories away", self.assert_ends(self.start("heal"), "refused"))
         disk_kit.restart(damaged, lambda: damaged.lose_shards(DATABASE))
         pc.wait_for("the node is barred again", is_barred, 60, 0.02)
+        volume_kit.write_to_all(sound, range(4000, 4050))   # This creates the copy again.
+        for _ in range(4):
+            status(self.cluster)
+            time.sleep(1)
+            self.assertTrue(is_barred() and damaged.gateway.metrics()["shards_behind"])
         self.assert_ends(self.start("heal"))
         self.wait_readiness(damaged, "ok")
-        self.assertEqual(damaged.count(DATABASE), 4000)
+        self.assertEqual(damaged.count(DATABASE), 4050)
 
     def test_a_copy_that_is_opened_without_its_files(self):
         damaged, _ = self.begin_with(2)
