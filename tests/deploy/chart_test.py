@@ -80,7 +80,11 @@ class Rendered(unittest.TestCase):
         objects = render(*on, "zones.enabled=true", "tls.secretName=tls", "data.env.A=b")
         pod = objects["StatefulSet", "x-data"]["spec"]["template"]["spec"]
         node, gateway, _ = pod["containers"]
-        self.assertEqual((gateway["env"][1:], gateway["securityContext"]), (node["env"], node["securityContext"]))
+        self.assertEqual((gateway["env"][2:], gateway["securityContext"]), (node["env"], node["securityContext"]))
+        source = gateway["env"][0]["valueFrom"]["configMapKeyRef"]
+        self.assertRegex(objects["ConfigMap", source["name"]]["data"][source["key"]],
+                         r"^(x-meta-[012]\.x-meta\.\w+\.svc:8091,?){3}$")
+        self.assertEqual(render(*on, "meta.replicas=5")["StatefulSet", "x-data"], render(*on)["StatefulSet", "x-data"])
         self.assertEqual([container["name"] for container in pod["initContainers"]], ["hosts", "zone"])
         self.assertEqual(objects["NetworkPolicy", "x-data"]["spec"]["ingress"][1],
                          {"ports": [{"port": 8086}, {"port": 8090}]})
