@@ -17,7 +17,7 @@ void RunOne(std::string_view input) {
   gateway::SharedState shared{clock, gateway::ReadGate(1)};
   shared.gate.NoteListening();
   shared.gate.NoteFirstAnswer(clock.Now());
-  shared.gate.NoteVerdict("1", {{ShardId(2)}, {ShardId(1), ShardId(2)}}, clock.Now());
+  shared.gate.NoteVerdict("1", {{ShardId(2)}, {ShardId(1), ShardId(2)}}, clock.Now(), clock.Now());
   bool may_close = input.find("GET /metrics ") != std::string_view::npos;
   for (gateway::Conversation talk(shared); input.size() >= 2;) {
     const char kind = input[0];
