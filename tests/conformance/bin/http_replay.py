@@ -108,8 +108,6 @@ class Tolerance:
                         r["kind"] = "binary"
                     if a.get("any_rpc"):
                         r.pop("rpc", None)
-                    if "rpc_first" in a:
-                        r["rpc"] = a["rpc_first"] + r["rpc"]
                     if "body" in a:
                         r["kind"], r["body"] = "text", a["body"]
                 alt(custom)

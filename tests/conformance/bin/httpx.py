@@ -30,7 +30,7 @@ import serverctl
 import wire
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "scripts", "lib"))
-from data_node import Settings  # noqa: E402
+from data_node import FIRST_MARKER, Settings  # noqa: E402
 from fake_data_node import FakeDataNode  # noqa: E402
 
 PATTERNS = {
@@ -75,7 +75,7 @@ def make_jwt(spec):
 
 
 # ---------------------------------------------------------------- fake data node
-RPC = {31: "BackupShard", 33: "CopyShard", 35: "RemoveShard", 37: "ListShards", 39: "JoinCluster", 41: "LeaveCluster", 43: "RemoveHintedHandoff"}
+RPC = {1: "WriteShard", 31: "BackupShard", 33: "CopyShard", 35: "RemoveShard", 37: "ListShards", 39: "JoinCluster", 41: "LeaveCluster", 43: "RemoveHintedHandoff"}
 RPC_FIELDS = {
     "CopyShard": {1: ("Host", "s"), 2: ("Database", "s"), 3: ("Policy", "s"), 4: ("ShardID", "u"), 5: ("Since", "i")},
     "RemoveShard": {1: ("ShardID", "u")},
@@ -85,7 +85,9 @@ RPC_FIELDS = {
 
 
 def purpose_of(call):
-    """The call's name, or "flush" for a BackupShard that asks for no file."""
+    """The call's name, "marker" for one on a disk marker, or "flush" for a BackupShard that asks for no file."""
+    if call["name"] in ("WriteShard", "BackupShard") and call["body"].get("#1", 0) >= FIRST_MARKER:
+        return "marker"
     return "flush" if (call["name"], call["body"].get("#2")) == ("BackupShard", 2**63 - 1) else call["name"]
 
 
