@@ -37,7 +37,10 @@ def ensure(site: Site, cluster: Cluster, grants: dict[str, list[str]]) -> Iterat
         file, seen = site.secret_file(name), read(site.directory / _RECORD).splitlines(keepends=True)
         unfinished = file.with_suffix(".unfinished")
         if name not in existing and _entry(site, name) in seen:
-            advice = f"to create it with a new password, run `openssl rand -hex 32 >{file}`, and repeat this run"
+            command = f"openssl rand -hex 32 >{file}"
+            if name == "telegraf":  # The run writes that file again, with the new password.
+                command += f"; rm -f {site.directory / 'telegraf.conf'}"
+            advice = f"to create it with a new password, run `{command}`, and repeat this run"
             if name == "almanac":
                 raise Failure(f"the user almanac was dropped, but the meta servers and the backups need it; {advice}")
             cluster.warn(f"the user {name} was dropped, and stays absent; {advice}")
