@@ -271,6 +271,8 @@ TEST_F(GatewayConversation, ACopyThatIsBehindIsRefusedOnlyIfOtherOwnersHaveEvery
   EXPECT_EQ(Answer(RecordOf(28, {8, 0})), "");
   EXPECT_EQ(last().refusal(), Refusal::kBehind);
   clock_.Advance(kVerdictLife);
+  EXPECT_EQ(Open(ReadOf(21, "v")), "") << "an expired verdict costs one wait";
+  clock_.Advance(kVerdictWaitMax);
   EXPECT_EQ(Open(ReadOf(21, "v")), ReadOf(21, "v"));
 }
 

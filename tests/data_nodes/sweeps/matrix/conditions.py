@@ -77,4 +77,7 @@ EXEMPT = {
     "refused": "needs a cluster with authentication; such a node is also `down`, and secret_change_test.py has it",
     "writes-blocked": "needs a firewall between two data nodes, which status_faults_test.py sets up",
     "unreadable": "a real node lists an error only for a copy that it is just opening or deleting",
+    "damaged": "bars no command, and comes with `missing` after a restart; unfit_nodes_test.py has it",
+    "wrong-clock": "bars no command; unfit_nodes_test.py has it",
+    "unresolved": "needs a name server; such a node is also `down` or `unlisted`, and unfit_nodes_test.py has it",
 }
