@@ -125,8 +125,8 @@ def unavailable(count):
                  "influxd-ctl show-shards -m")
 
 
-def of_node(name, text):
-    return Alert(name, {"id": "4", "address": "d:8088"}, "Data node d:8088 " + text, "influxd-ctl status")
+def of_node(name, text, command="influxd-ctl status"):
+    return Alert(name, {"id": "4", "address": "d:8088"}, "Data node d:8088 " + text, command)
 
 
 WRITES_FAIL = of_node("AlmanacWritesFailing", "fails 0.03 writes per second")
@@ -191,7 +191,8 @@ FIRING = {
     "certificate that only the leader sees": Case(fault(NODE_CERTIFICATE, 1, [A], NODE), 4,
                                                   [node_expiring("has expired")]),
     "lost gateway": Case(fault(GATEWAY, 0, labels=NODE), 4, [of_node("AlmanacGatewayLost", "has lost its gateway")]),
-    "crash loop": Case(fault(RESTARTS, 3, [A], NODE), 0, [of_node("AlmanacDataNodeRestarting", "keeps restarting")]),
+    "crash loop": Case(fault(RESTARTS, 3, [A], NODE), 0, [
+        of_node("AlmanacDataNodeRestarting", "keeps restarting", "influxd-ctl events -action data-node -since 1h")]),
     "two restarts that every server has counted": Case(fault(RESTARTS, 2, labels=NODE), 4, []),
     "restarted gateway": Case(blip(GATEWAY, 3, NODE), 4, []),
     "node that never had a gateway": Case({(GATEWAY, server, NODE): always(0) for server in SERVERS}, 9, []),
