@@ -36,7 +36,7 @@ struct ExpiryGuardEnvironment {
 /// For the leader. Thread-safe.
 class ExpiryGuard {
  public:
-  explicit ExpiryGuard(ExpiryGuardEnvironment environment) : env_(std::move(environment)) {}
+  explicit ExpiryGuard(const ExpiryGuardEnvironment& environment) : env_(environment) {}
 
   /// kRejected if the group has not expired. `caller` describes the sender of the command. Blocks
   /// for a few seconds at most.

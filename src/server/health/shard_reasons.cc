@@ -175,6 +175,14 @@ void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
   }
 }
 
+/// Null unless nodes that count as down may be running.
+const char* FirstStepForRunningNodes(const CensusReport& report) {
+  if (!DownNodesText(report, true).empty())
+    return "correct the cluster token of the nodes that are refused";
+  return std::ranges::any_of(report.nodes, &DataNodeReport::is_unresolved) ? "repair DNS first"
+                                                                           : nullptr;
+}
+
 /// Whether an owner is down, and it is too early to give up its points.
 bool MayOwnerReturn(const CensusReport& report) {
   if (!report.cluster) return false;
@@ -229,13 +237,8 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
                        {"influxd-ctl show-shards -m"}});
     if (command != nullptr) reasons.back().commands.emplace_back(command);
   };
-  const std::string refused = DownNodesText(report, true);
-  const std::string down = DownNodesText(report, false) + refused;
-  // It is set if nodes that count as down may be running.
-  const char* first_step = nullptr;
-  if (std::ranges::any_of(report.nodes, &DataNodeReport::is_unresolved))
-    first_step = "repair DNS first";
-  if (!refused.empty()) first_step = "correct the cluster token of the nodes that are refused";
+  const std::string down = DownNodesText(report, false) + DownNodesText(report, true);
+  const char* first_step = FirstStepForRunningNodes(report);
   add(tally.unavailable, "shards-unavailable",
       "no readable replica" + down + (report.cluster ? OtherDisksText(*report.cluster) : ""),
       first_step != nullptr ? first_step
