@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/census/catch_up_watch.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "model/lookups.h"
@@ -48,7 +49,8 @@ void CatchUpWatch::TrackCatchUp(const CensusReport& report, Return& watched, Dat
   // The node's own statistics are awaited too: they show whether it has created a lost copy again.
   for (const DataNodeReport& sender : report.nodes) {
     const NodeActivity* activity = sender.activity.get();
-    if (activity == nullptr || activity->asked_at < watched.at) {
+    // A queue that this server read in an earlier term may have been delivered long ago.
+    if (activity == nullptr || activity->asked_at < std::max(watched.at, report.leads_since)) {
       // Do not wait for a sender whose queues cannot be read; the status reports it separately.
       if (sender.state == DataNodeState::kDown || sender.is_hung ||
           !sender.activity_problem.empty()) {
@@ -88,12 +90,11 @@ void CatchUpWatch::Fill(CensusReport* report) {
       Return& watched = returns_[node.node.id];
       if (watched.at != *at) {
         watched = {*at};
-        // A node that returned under an earlier leader already serves clients, so it does not wait
-        // for the queues to be read.
-        for (const DataNodeReport& sender : report->nodes) {
-          if (*at >= report->leads_since) watched.awaited.insert(sender.node.id);
-        }
+        for (const DataNodeReport& sender : report->nodes) watched.awaited.insert(sender.node.id);
       }
+      // A node that returned in an earlier term already serves clients, so it does not wait for the
+      // queues to be read.
+      if (*at < report->leads_since) watched.awaited.clear();
       TrackCatchUp(*report, watched, node);
     }
     AddShardsBehindFromFaults(*report, node);

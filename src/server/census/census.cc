@@ -34,6 +34,8 @@ constexpr std::chrono::milliseconds kStatusReadBy{1900};
 constexpr std::chrono::milliseconds kStatusDoneBy{2250};
 constexpr seconds kActivityPatience{10};
 constexpr std::chrono::milliseconds kMeetingPatience{900};
+/// A new leader has heard a running node's announcement, and has checked it, within this time.
+constexpr seconds kFirstCheckMax{9};
 /// A node that responds to pings, but not to ListShards within this time, is busy.
 constexpr seconds kBusyAfter{2};
 /// A node busy for this long is hung. With kListingLife, a deadlock is reported within a minute.
@@ -71,6 +73,17 @@ bool NeedsNewActivity(const CensusReport& report) {
   const ShardTally& tally = *report.shards;
   return (tally.replicated > 0 && tally.verified == tally.replicated) ||
          std::ranges::any_of(report.nodes, has_fault);
+}
+
+bool HasAnyLeft(const CensusReport& last, const CensusReport& next) {
+  const auto is_away = [](const DataNodeReport& node) {
+    return node.state == DataNodeState::kDown || node.presence.has_left;
+  };
+  return std::ranges::any_of(next.nodes, [&](const DataNodeReport& node) {
+    const DataNodeReport* before = last.Find(node.node.id);
+    return before != nullptr && !is_away(*before) &&
+           (is_away(node) || node.presence.returned_at != before->presence.returned_at);
+  });
 }
 
 }  // namespace
@@ -166,8 +179,13 @@ Certainty Census::AbsenceSince(const DataNodeReport& node) const {
     return node.listing ? Certainty::kSuspected : Certainty::kUnknown;
   }
   Presence presence = TrackerNow(*found->second).presence();
-  // The leader that has marked the disk has also checked the node. Without statistics, none can.
-  presence.is_checked = node.presence.is_checked || is_marked || !env_.watches_activity;
+  // A node that an earlier leader has added or marked already has clients, and keeps them during
+  // this leader's check. Without statistics, no check is possible.
+  const auto since = members_since_.find(node.node.id);
+  const bool is_inherited = since != members_since_.end() && since->second < report_->leads_since &&
+                            env_.clock.Now() < report_->leads_since + kFirstCheckMax;
+  presence.is_checked =
+      node.presence.is_checked || is_marked || is_inherited || !env_.watches_activity;
   return presence.AbsenceSince(node.listing ? node.listing->asked_at : Instant::min());
 }
 
@@ -209,8 +227,6 @@ void Census::Tick() {
   if (nodes.empty() && last->nodes.empty() && last->shards->total == 0) return;
   const Circumstances now{role(), nodes.size(), nodes.empty() ? NodeId() : nodes.back().id};
   const bool has_absence = HasNewAbsence();
-  // If the node returns empty, only new listings of the others show which young shards have points.
-  if (has_absence && role() == CensusRole::kLeader) Hurry();
   const bool has_changed = std::exchange(circumstances_, now) != now || has_absence;
   if (!has_changed && env_.clock.Now() < due) return;
   next_round_ = Instant::max();
@@ -330,6 +346,8 @@ void Census::Publish() {
   }
   if (current_role == CensusRole::kLeader) watch_.Fill(&next);
   if (current_role == CensusRole::kLeader && env_.watches_activity) catch_up_.Fill(&next);
+  // If a node returns empty, only new listings of the others show which young shards have points.
+  if (current_role == CensusRole::kLeader && HasAnyLeft(*report(), next)) Hurry();
   ClassifyShards(&next);
   const auto published = std::make_shared<const CensusReport>(std::move(next));
   {

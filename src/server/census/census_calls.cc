@@ -246,7 +246,7 @@ bool Census::IsActivityDue(const Contact& contact, Instant now) const {
   if (!env_.watches_activity) return false;
   const DataNodeReport* seen = report_->Find(contact.node.id);
   const auto is_held = [&](const DataNodeReport& node) { return IsHeldForCatchUp(node, now); };
-  if (contact.read_at == Instant::min() || contact.tracker.AwaitsCheck() ||
+  if (contact.read_at < report_->leads_since || contact.tracker.AwaitsCheck() ||
       std::ranges::any_of(report_->nodes, is_held)) {
     return true;
   }

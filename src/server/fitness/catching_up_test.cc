@@ -90,6 +90,13 @@ TEST_F(CatchingUp, UnderANewLeaderBeginsOnlyWithAQueueThatItHasRead) {
   EXPECT_TRUE(Report(leads_since_, 0).nodes[1].is_catching_up);
 }
 
+TEST_F(CatchingUp, AServerThatLeadsAgainIgnoresTheQueuesOfItsEarlierTerm) {
+  EXPECT_TRUE(Report(returned_at_, 0).nodes[1].is_catching_up);
+  leads_since_ = returned_at_ + std::chrono::minutes(1);
+  EXPECT_FALSE(Report(returned_at_, 0).nodes[1].is_catching_up);
+  EXPECT_TRUE(Report(leads_since_, 0).nodes[1].is_catching_up);
+}
+
 TEST_F(CatchingUp, EndsIfAQueueThatWasOpenedAgainIsNeverTried) {
   failures_ = 0;
   const auto is_behind_after = [&](int seconds) {

@@ -47,6 +47,10 @@ class Client {
         its.sender = &host;
     }
   }
+  /// Only verification, which is not modelled, finds the points that an unmarked disk has lost.
+  void NoteUnmarkedLoss(const Host& host) {
+    for (const auto& [shard, points] : host.copies) hosts_[&host].unmarked_losses[shard] |= points;
+  }
   void NoteReturn(const Host& host) {
     hosts_[&host].sick_at = now();
     for (auto& [target, its] : hosts_) {
@@ -62,9 +66,10 @@ class Client {
       if (!host.answers() || host.id == NodeId()) continue;
       History& history = hosts_[&host];
       for (const auto& [key, queue] : host.queues) history.had_queue_at[key.first] = now();
-      if (!host.is_attached()) queues_hidden_at_ = now();
+      if (host.has_failed_reading) queues_hidden_at_ = now();
       const bool has_been_away = history.sick_at != Instant::min();
-      if (LacksPoints(host) || history.sender != nullptr || (has_been_away && host.marker == 0)) {
+      if (LacksPoints(host) || history.sender != nullptr ||
+          (has_been_away && !cluster_.IsDiskSettled(host))) {
         history.sick_at = std::max(history.sick_at, now());
       } else if (history.sick_at < now()) {
         history.can_go_unnoticed = false;
@@ -74,10 +79,6 @@ class Client {
         world_.trace().Add(host.name() + " is " + history.readiness, {});
       }
       if (readiness.gets_clients() && host.is_attached()) askers.insert(&host);
-      // A server that leads again begins with the queues that it has read last.
-      const bool may_wait =
-          has_been_away && !IsLeaderSettled() && history.readiness == "catching-up";
-      if (may_wait) history.sick_at = std::max(history.sick_at, now());
       if (!IsHealthy(host)) continue;
       ++counts_["a healthy node was asked"];
       if (!readiness.gets_clients()) Report(host, "is healthy, but " + history.readiness);
@@ -96,6 +97,7 @@ class Client {
   struct History {
     Instant sick_at = Instant::min();  ///< When it last had a fault, or lacked points.
     bool can_go_unnoticed = false;
+    std::map<ShardId, Points> unmarked_losses{};
     std::string readiness{};
     std::map<NodeId, Instant> had_queue_at{};  ///< By target.
     const Host* sender = nullptr;         ///< It has left just after it had a queue for this host.
@@ -154,7 +156,8 @@ class Client {
     if (hosts_[&owner].can_go_unnoticed) return "an absence that can go unnoticed";
     if (now() < cluster_.shards.at(id).created_at + seconds(1)) return "a new shard";
     if (!IsLeaderSettled()) return "a change of leader";
-    Points unexplained = Missing(owner, id);
+    Points unexplained = Missing(owner, id) & ~hosts_[&owner].unmarked_losses[id];
+    if (unexplained.none()) return "a loss before the first marker";
     for (const Host& sender : cluster_.hosts) {
       const auto queue = sender.queues.find({owner.id, id});
       if (queue != sender.queues.end() && !IsHealthy(sender)) unexplained &= ~queue->second.points;

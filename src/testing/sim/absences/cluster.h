@@ -67,6 +67,14 @@ class SimCluster {
         census, {*census.report(), *metadata(), world_.clock().WallNow()}, host.id);
   }
 
+  /// Whether the disk has its marker and needs no refill. Both need a leader.
+  [[nodiscard]] bool IsDiskSettled(const Host& host) const {
+    const auto cluster = metadata();
+    return host.marker != 0 && std::ranges::none_of(shards, [&](const auto& each) {
+             return model::DisksOf(*cluster).IsDisplaced(each.first, host.id);
+           });
+  }
+
   Host& StartHost() {
     Host& host = hosts.emplace_back(world_, http_, kServers + hosts.size() + 1);
     host.StartGateway();

@@ -62,6 +62,7 @@ class Host {
   std::map<ShardId, Points> copies;
   std::map<std::pair<NodeId, ShardId>, Handoff> queues;
   std::uint64_t marker = 0;
+  bool has_failed_reading = false;  ///< It did not answer the last request for its statistics.
 
   [[nodiscard]] const std::string& name() const { return config_.hostname; }
   [[nodiscard]] std::string tcp() const { return name() + ":8088"; }

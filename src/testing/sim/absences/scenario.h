@@ -67,6 +67,7 @@ class Scenario {
     if (ends_gateway) host.EndGateway();
     if (ends_node) host.EndNode();
     if (absence >= kEmptyDisk) {
+      if (host.marker == 0) client_.NoteUnmarkedLoss(host);
       host.copies.clear();
       host.marker = 0;
     }

@@ -91,10 +91,9 @@ class Server final : public datanode::NodeCalls {
   datanode::NodeStatistics Read(const std::string& address, Duration patience,
                                 const std::stop_token& /*stop*/) override {
     using State = datanode::HandoffQueues::State;
-    const Host& host = HostAt(address);
-    if (!host.Reach(address, patience) || !host.is_attached()) {
-      return {{State::kUnreachable, {}, "no response"}};
-    }
+    Host& host = HostAt(address);
+    host.has_failed_reading = !host.Reach(address, patience) || !host.is_attached();
+    if (host.has_failed_reading) return {{State::kUnreachable, {}, "no response"}};
     datanode::NodeStatistics statistics{{State::kListed, {}, ""}};
     statistics.clock = clock_.WallNow();
     statistics.started = host.started();
@@ -132,7 +131,7 @@ class Server final : public datanode::NodeCalls {
                                                       {"covered", list(verdict.covered)}});
   }
 
-  [[nodiscard]] const Host& HostAt(const std::string& address) const {
+  [[nodiscard]] Host& HostAt(const std::string& address) const {
     return *std::ranges::find(hosts_, address.substr(0, address.find(':')), &Host::name);
   }
 
