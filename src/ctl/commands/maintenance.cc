@@ -136,8 +136,10 @@ class MaintenanceRun {
                         TextsIn(*step, "obstacles")});
     }
     WaitForLoadBalancers(*step, "load balancers to take it back");
-    for (const std::string& warning : TextsIn(*step, "warnings")) invocation_.Warn(warning);
-    invocation_.Report("Maintenance has ended: " + DescribeStepNode(*step) + " is ready",
+    const std::vector<std::string> warnings = TextsIn(*step, "warnings");
+    for (const std::string& warning : warnings) invocation_.Warn(warning);
+    invocation_.Report("Maintenance has ended: " + DescribeStepNode(*step) +
+                           (warnings.empty() ? " is ready" : " is back, with a warning"),
                        FieldsOf(*step));
     return {};
   }

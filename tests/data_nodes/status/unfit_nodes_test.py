@@ -44,6 +44,7 @@ class UnfitNodes(gateway_kit.GatewayCase):
         self.wait_readiness(damaged, "incomplete")
         ended = self.cluster.ctl("maintenance", "end", damaged.tcp)
         self.assertEqual((ended.returncode, "(damaged)" in ended.stderr), (0, True), ended.stderr)
+        self.assertNotIn("is ready", ended.stdout)
         clock_kit.shift_clock(sound, -7200)
         self.wait_readiness(damaged, "ok")
         self.assertIn("data-node-damaged", codes(status(self.cluster)))
