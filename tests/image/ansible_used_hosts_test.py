@@ -104,7 +104,9 @@ class UsedHosts(kit.SiteTest):
         self.play()
         self.admin.shell("curl -fsS db2:8000")
         self.traffic = Traffic(self.admin, [MOVING_ADDRESS], 9086, "admin")
-        self.admin.shell("influxd-ctl placement -db telegraf -on db2:8088,db3:8088 together")
+        # The playbook's own write has already placed a shard, on any two hosts.
+        self.admin.shell("influxd-ctl placement -db telegraf -on db2:8088,db3:8088 together\n"
+                         "influxd-ctl rebalance -db telegraf -y -wait 170s")
         commands = re.findall(r"(?m)^influxd-ctl node-labels set .*", self.output())
         self.assertEqual(len(commands), 3)
         self.admin.shell("\n".join(commands))

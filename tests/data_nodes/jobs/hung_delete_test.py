@@ -64,8 +64,11 @@ class HungDelete(unittest.TestCase):
             # A real node visits its shards in a random order, and may come to the current one last.
             if hangs(receiver, statement, database) and hung.count(database, "cpu") > receiver.count(database, "cpu"):
                 return database, statement
-            hung.kill()
-            hung.start()
+            # The receiver restarts too, because its next writes would fail on pooled connections that have ended.
+            for node in (hung, receiver):
+                node.kill()
+            for node in (hung, receiver):
+                node.start()
             receiver.query(f"DROP DATABASE {database}")
         raise AssertionError("no DELETE hung")
 
