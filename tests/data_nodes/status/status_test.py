@@ -1,8 +1,10 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """influxd-ctl status through outages, a refused token and an incomplete replica."""
+import concurrent.futures
 import dataclasses
 import json
+import time
 import unittest
 from unittest import mock
 
@@ -20,6 +22,17 @@ def events(cluster, action):
 
 
 class Status(unittest.TestCase):
+    def test_a_leader_that_hands_over_meanwhile_does_not_answer(self):
+        with kit.Cluster(3) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+            cluster.begin(2)[0].pause()   # The leader waits for this node before it answers.
+            old = cluster.leader()
+            asked = pool.submit(status, cluster, old)
+            time.sleep(0.5)
+            cluster.must("transfer-leader", next(each.http for each in cluster.nodes if each is not old))
+            found = asked.result()
+            self.assertEqual([each["http_address"] for each in found["servers"] if each["role"] == "leader"],
+                             [found["reported_by"]])
+
     def test_from_ok_to_no_quorum_to_unknown(self):
         with kit.Cluster(3, QUICK) as cluster:
             nodes = cluster.begin(4)

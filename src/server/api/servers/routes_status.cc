@@ -199,7 +199,7 @@ std::string LeaderElsewhere(const HealthFacts& facts) {
   return "";
 }
 
-void AnswerStatus(const CallPtr& call, bool asks_nodes) {
+void AnswerStatus(const CallPtr& call, bool asks_nodes, bool is_repeated = false) {
   const ApiContext& context = call->context();
   const auto leader = [&] { return context.member.LeaderAddress().http; };
   const auto is_led = [&] { return !leader().empty(); };
@@ -231,7 +231,13 @@ void AnswerStatus(const CallPtr& call, bool asks_nodes) {
     const auto report = context.data.census.RefreshForStatus();
     if (!report) return call->Fail(report.error());
   }
-  ReplyStatus(call, GatherCluster(context.observed.health));
+  facts = GatherCluster(context.observed.health);
+  // The leadership may have moved while the data nodes were asked.
+  const auto& raft = facts.health.raft;
+  if (!is_repeated && raft && raft->leadership.role != consensus::Role::kLeader) {
+    return AnswerStatus(call, asks_nodes, /*is_repeated=*/true);
+  }
+  ReplyStatus(call, facts);
 }
 
 }  // namespace
