@@ -76,7 +76,9 @@ class Refills(Case):
         kept, emptied = self.begin(2, REFILLING)
         self.cluster.let_the_leader_see()
         disk_kit.restart(emptied, lambda: (emptied.wipe(), os.remove(emptied.client_file)))
-        pc.wait_for("the node is disowned", lambda: self.owners() == {kept}, 60, 0.1)
+        # The node is disowned only while the files are copied, which can end between two polls.
+        pc.wait_for("the refill starts", self.jobs, 60, 0.1)
+        self.assertEqual([(task["src"], task["replaces"]) for task in self.job(1)["tasks"]], [(kept.tcp, emptied.tcp)])
         self.wait_readiness(emptied, "unknown")
         self.cluster.let_the_leader_see()
         report = " ".join(self.cluster.ctl("status").stdout.split())
