@@ -8,6 +8,7 @@ import os
 import time
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import disk_kit
 import volume_kit
@@ -144,11 +145,15 @@ def new_disk(world: World, node: Node) -> None:
     _wait_disk(world, node, "new")
 
 
+def _job_ids(status: dict[str, Any]) -> set[int]:
+    return {job["id"] for job in status["jobs"]}
+
+
 def refill(world: World, node: Node) -> None:
-    jobs = len(world.status()["jobs"])
+    earlier = _job_ids(world.status())
     empty(world, node)
     if world.database_of(node) not in world.exposed:
-        pc.wait_for("the refill begins", lambda: len(world.status()["jobs"]) > jobs, 30, 0.3)
+        pc.wait_for("the refill begins", lambda: _job_ids(world.status()) - earlier, 30, 0.3)
 
 
 def old_disk(world: World, node: Node) -> None:
@@ -326,9 +331,9 @@ def during_move(world: World, node: Node) -> None:
     """The node gives away a shard other than the one that commands name."""
     name = world.database_of(node)
     shard, taker = sorted(world.cluster.shards(name))[1], world.bystander if name == MAIN else world.owner
-    jobs = len(world.status()["jobs"])
+    earlier = _job_ids(world.status())
     _must_succeed(world, f"move-shard {node.tcp} {taker.tcp} {shard} -y -wait {PATIENCE}s",
-                  lambda: len(world.cluster.leader().get_json("/cluster-status?refresh=false")["jobs"]) > jobs)
+                  lambda: _job_ids(world.cluster.leader().get_json("/cluster-status?refresh=false")) - earlier)
 
 
 def during_backup(world: World, node: Node) -> None:
