@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """What an operator does by the manual: reboot a node that may stop, and follow the advice of `status`."""
+import re
 import time
 from typing import Any
 
@@ -20,9 +21,11 @@ def reboot(world: World, node: Node, wait: int) -> bool:
     # The points of an owner that has to catch up arrive by themselves, so they get the usual time.
     oracle.require(world, "points", oracle.unreadable(world, f"while {node.tcp} is stopped"))
     world.start(node)
-    status, _ = world.run(f"maintenance end {node.tcp} -delay 0s -wait {wait}s")
+    status, output = world.run(f"maintenance end {node.tcp} -delay 0s -wait {wait}s")
     is_ready, reason = world.readiness(node)
-    if status == 0 and not is_ready and reason != "draining":
+    # No wait repairs a damaged node, so `end` succeeds, but it must warn. See docs/maintenance.md.
+    is_warned = node in world.harmed and reason == "incomplete" and re.search(r"(?m)^warning: .*\(damaged\)", output)
+    if status == 0 and not is_ready and reason != "draining" and not is_warned:
         world.breach("effect", f"maintenance has ended, but {node.tcp} is {reason}")
     return status == 0
 
