@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <sstream>
 
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -20,7 +21,9 @@ namespace {
 constexpr std::string_view kSeedMark = "hunt: seed ";
 constexpr std::string_view kViolationMark = "hunt: violation: ";
 constexpr std::string_view kCheckMark = ": check failed: ";
-constexpr unsigned kChildTimeoutSeconds = 800;
+/// The limit is on CPU time, because a simulation gets only what the other tests leave. The timeout
+/// of the whole test ends a child that blocks.
+constexpr itimerval kChildCpuLimit{.it_interval = {}, .it_value = {.tv_sec = 800, .tv_usec = 0}};
 
 void ReportLine(std::string_view mark, std::string_view text) {
   dprintf(STDOUT_FILENO, "\n%s%s\n", std::string(mark).c_str(), std::string(text).c_str());
@@ -78,7 +81,7 @@ Hunt::Hunt(const std::function<void()>& search) {
     close(ends[0]);
     dup2(ends[1], STDOUT_FILENO);
     dup2(ends[1], STDERR_FILENO);
-    alarm(kChildTimeoutSeconds);
+    CHECK(setitimer(ITIMER_PROF, &kChildCpuLimit, nullptr) == 0);
     search();
     _exit(0);
   }
