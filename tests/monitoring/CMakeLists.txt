@@ -13,3 +13,5 @@ add_test(NAME monitoring_live_test
                  $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>)
 set_tests_properties(monitoring_rules_test monitoring_live_test PROPERTIES
                      LABELS "monitoring;long" TIMEOUT 300 SKIP_RETURN_CODE 77)
+# promtool needs CPU time, which it shares with the other tests of the full tier.
+set_tests_properties(monitoring_rules_test PROPERTIES TIMEOUT 900)
