@@ -23,7 +23,7 @@ def reboot(world: World, node: Node, wait: int) -> bool:
     world.start(node)
     status, output = world.run(f"maintenance end {node.tcp} -delay 0s -wait {wait}s")
     is_ready, reason = world.readiness(node)
-    # No wait repairs a damaged node, so `end` succeeds, but it must warn. See docs/maintenance.md.
+    # No wait repairs a damaged node, so `end` succeeds, but it must warn.
     is_warned = node in world.harmed and reason == "incomplete" and re.search(r"(?m)^warning: .*\(damaged\)", output)
     if status == 0 and not is_ready and reason != "draining" and not is_warned:
         world.breach("effect", f"maintenance has ended, but {node.tcp} is {reason}")
