@@ -70,9 +70,12 @@ class Case(kubernetes.Case):
         return kit.Client(name + ":8086", "admin", self.cluster.secret("db-secrets")["admin-password"])
 
     def assert_count(self, number, expected=100):
-        """DNS can still have the pod's previous address."""
+        """Reads floats, because a data node can drop a count() of a spread database."""
         client = self.client(number)
-        self.assertEqual(self.until("the node responds", lambda: [client.count()], 90), [expected])
+        # DNS can still have the pod's previous address.
+        result = self.until("the node responds", lambda: client.query("SELECT v FROM m"), 90)
+        self.assertEqual([value for series in result.get("series", []) for _, value in series["values"]],
+                         list(range(expected)))
 
     def shrink_at_the_second_attempt(self):
         """From three data nodes to two, with HASTY. The first attempt has no time for both the drain and the pause."""
