@@ -78,7 +78,7 @@ class Chart(release.Case):
         self.wait_rolled_out()
         self.assertEqual(self.cluster.secret("db-secrets"), secrets)
         for number in range(3):
-            self.assert_count(number)
+            self.assert_points(number)
         self.until("the zones are set", lambda: self.ctl("show", "-v").count("zone=" + kubernetes.ZONE) == 3, 60)
         prometheus = kit.basic(secrets["metrics-user"], secrets["metrics-password"])
         self.assertEqual(pc.request("db-meta-api:8091", "GET", "/metrics", headers=prometheus)[0], 200)
@@ -97,7 +97,7 @@ class Chart(release.Case):
         self.until("the pods are gone", lambda: not self.pod_ids())
         self.helm("install", *HASTY, "zones.enabled=true")
         self.assertEqual(self.cluster.secret("db-secrets"), secrets)
-        self.assert_count(1)
+        self.assert_points(1)
         self.assertEqual(self.members(), (3, 2))
         self.helm("upgrade", "data.replicas=3")
         self.until("the zone is set again", lambda: self.ctl("show", "-v").count("zone=" + kubernetes.ZONE) == 3, 60)
@@ -117,6 +117,7 @@ class Chart(release.Case):
 
 class Released(release.Case):
     commit, version = released.LEVEL_5, "0.2.0"
+    is_together = False   # This release has no placement rules.
 
     def other_images(self):
         programs = released.programs(self.commit)
@@ -133,16 +134,17 @@ class Released(release.Case):
         self.client().write_points()
         secrets = self.cluster.secret("db-secrets")
         self.helm("upgrade", *HASTY)
-        self.assert_count(0)
+        self.assert_points(0)
         self.helm("upgrade", f"meta.image={images.META}:next")
         self.assertEqual((self.members(), self.cluster.secret("db-secrets")), ((3, 3), secrets))
         self.shrink_at_the_second_attempt()
         for number in range(2):
-            self.assert_count(number)
+            self.assert_points(number)
 
 
 class LastReleased(Released):
     commit, version = released.LEVEL_9, "0.6.0"
+    is_together = True
 
 
 class Others(kubernetes.Case):

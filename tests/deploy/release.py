@@ -39,6 +39,8 @@ def certificate_files(case, *names):
 
 
 class Case(kubernetes.Case):
+    is_together = True
+
     def helm(self, verb, *settings, chart=CHART):
         """An upgrade keeps the earlier values. Returns when all pods are new and ready."""
         reuse = ["--reuse-values"] if verb == "upgrade" else []
@@ -69,13 +71,15 @@ class Case(kubernetes.Case):
         name = f"db-data-api.{kubernetes.NAMESPACE}.svc" if number is None else host("data", number)
         return kit.Client(name + ":8086", "admin", self.cluster.secret("db-secrets")["admin-password"])
 
-    def assert_count(self, number, expected=100):
-        """Reads floats, because a data node can drop a count() of a spread database."""
+    def assert_points(self, number):
+        """A data node can drop a count() of a spread database, so only the values are checked there."""
         client = self.client(number)
         # DNS can still have the pod's previous address.
         result = self.until("the node responds", lambda: client.query("SELECT v FROM m"), 90)
         self.assertEqual([value for series in result.get("series", []) for _, value in series["values"]],
-                         list(range(expected)))
+                         list(range(100)))
+        if self.is_together:
+            self.assertEqual(client.count(), 100)
 
     def shrink_at_the_second_attempt(self):
         """From three data nodes to two, with HASTY. The first attempt has no time for both the drain and the pause."""
