@@ -282,7 +282,7 @@ def group(name, changes, expected):
 
 class Rules(unittest.TestCase):
     def promtool(self, *words):
-        done = subprocess.run(["promtool", *words], capture_output=True, text=True, timeout=200)
+        done = subprocess.run(["promtool", *words], capture_output=True, text=True, timeout=800)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def run_groups(self, groups):

@@ -21,9 +21,10 @@ namespace {
 constexpr std::string_view kSeedMark = "hunt: seed ";
 constexpr std::string_view kViolationMark = "hunt: violation: ";
 constexpr std::string_view kCheckMark = ": check failed: ";
-/// The limit is on CPU time, because a simulation gets only what the other tests leave. The timeout
-/// of the whole test ends a child that blocks.
+/// The limit is on CPU time, because a simulation gets only what the other tests leave.
 constexpr itimerval kChildCpuLimit{.it_interval = {}, .it_value = {.tv_sec = 800, .tv_usec = 0}};
+/// Ends a child that blocks. The full tier gives the whole test the same time.
+constexpr unsigned kChildTimeoutSeconds = 5400;
 
 void ReportLine(std::string_view mark, std::string_view text) {
   dprintf(STDOUT_FILENO, "\n%s%s\n", std::string(mark).c_str(), std::string(text).c_str());
@@ -82,6 +83,7 @@ Hunt::Hunt(const std::function<void()>& search) {
     dup2(ends[1], STDOUT_FILENO);
     dup2(ends[1], STDERR_FILENO);
     CHECK(setitimer(ITIMER_PROF, &kChildCpuLimit, nullptr) == 0);
+    alarm(kChildTimeoutSeconds);
     search();
     _exit(0);
   }
