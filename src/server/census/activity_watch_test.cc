@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "model/conditions/disks.h"
 #include "model/conditions/observations.h"
 
 namespace almanac::server {
@@ -333,6 +334,30 @@ TEST_F(ActivityWatchTest, ACopyThatIsCreatedAgainAfterARestartHasLostItsPoints) 
   EXPECT_FALSE(is_marked(true, 100, {.fields_created = 1, .files = 1}));
   EXPECT_FALSE(is_marked(true, 100, {.fields_created = 1, .cache_writes = 1}));
   EXPECT_TRUE(is_marked(true, 100, {.fields_created = 1}));
+}
+
+TEST_F(ActivityWatchTest, AFirstListingShowsThatACopyWithRecordedFilesHasVanished) {
+  const auto is_marked = [this](std::vector<ShardId> flushed) {
+    model::Observations observations;
+    observations.notes.Set(kShard, {.shard = kShard, .bytes = 100});
+    model::PrivateState state = report_.cluster->private_state();
+    state.observations = std::make_shared<const model::Observations>(std::move(observations));
+    state.disks = std::make_shared<const model::Disks>(
+        model::Disks{{{.node = kWatched, .flushed = std::move(flushed)}}});
+    report_.cluster =
+        std::make_shared<const model::Cluster>(report_.cluster->public_state(), state);
+    for (DataNodeReport& node : report_.nodes) {
+      std::map<ShardId, datanode::HeldShard> held;
+      if (node.node.id == kTarget) held[kShard].size_bytes = 100;
+      ShardListing listing{.copies = {}, .asked_at = now_, .cluster = report_.cluster};
+      listing.Fill(node.node.id, held, nullptr, now_);
+      node.listing = std::make_shared<const ShardListing>(std::move(listing));
+    }
+    After(1);
+    return report_.nodes[0].missed_writes.contains(kShard);
+  };
+  EXPECT_FALSE(is_marked({})) << "its first points may wait in a handoff queue";
+  EXPECT_TRUE(is_marked({kShard}));
 }
 
 TEST_F(ActivityWatchTest, AFirstAttemptThatHangsOnAFrozenTargetIsNoDelivery) {

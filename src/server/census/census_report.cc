@@ -30,7 +30,8 @@ std::set<ShardId> FindUnopened(NodeId node, const ShardListing& listing,
   std::set<ShardId> shards;
   if (previous == nullptr) {
     ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
-      if (shard.owners.Contains(node) && listing.OmitsWrittenShard(node, shard.id))
+      if (!shard.owners.Contains(node) || listing.Find(shard.id) != nullptr) return;
+      if (HasHadPoints(cluster, shard.id) || HistoryOfFiles(cluster, node, shard.id).has_had_files)
         shards.insert(shard.id);
     });
   } else {
@@ -81,6 +82,10 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
   disk = IdentifyDisk(RecordedEpoch(*cluster, node), *this, std::nullopt);
   if (previous == nullptr) {
     unopened = FindUnopened(node, *this, nullptr);
+    // Recorded files prove that an earlier leader saw the copy. Others may only await handoff.
+    for (const ShardId shard : unopened) {
+      if (HistoryOfFiles(*cluster, node, shard).has_had_files) lost.push_back(shard);
+    }
     return;
   }
   // The leader creates a marker before it records it. Meanwhile, the changed disk looks like one

@@ -27,18 +27,32 @@ class UnfitNodes(gateway_kit.GatewayCase):
         nodes[0].write(DATABASE, lines(range(4000)), consistency="all")
         return nodes
 
+    def is_barred(self, node):
+        self.assertNotEqual(reason := self.readiness(node.tcp), "ok")
+        return reason == "incomplete"
+
+    def assert_barred_until_healed(self, damaged, sound):
+        self.assertIn("move the shard's data and WAL directories away", self.assert_ends(self.start("heal"), "refused"))
+        disk_kit.restart(damaged, lambda: damaged.lose_shards(DATABASE))
+        pc.wait_for("the node is barred again", lambda: self.is_barred(damaged), 60, 0.02)
+        volume_kit.write_to_all(sound, range(4000, 4050))   # This creates the copy again.
+        for _ in range(4):
+            status(self.cluster)
+            time.sleep(1)
+            self.assertTrue(self.is_barred(damaged) and damaged.gateway.metrics()["shards_behind"])
+        self.assert_ends(self.start("heal"))
+        self.wait_readiness(damaged, "ok")
+        self.assertEqual(damaged.count(DATABASE), 4050)
+
     def test_an_empty_tsm_file(self):
         damaged, sound = self.begin_with(2)
         damaged.flush_shard(1)
         self.cluster.wait_files_recorded(damaged, 1)
         disk_kit.restart(damaged, lambda: os.truncate(disk_kit.files_of(damaged, DATABASE, 1, ".tsm")[0], 0))
-
-        def is_barred():
-            self.assertNotEqual(reason := self.readiness(damaged.tcp), "ok")
-            return reason == "incomplete"
-        pc.wait_for("the node is barred", is_barred, 60, 0.02)
+        pc.wait_for("the node is barred", lambda: self.is_barred(damaged), 60, 0.02)
         self.assertEqual((damaged.count(DATABASE), self.readiness(sound.tcp)), (0, "ok"))
         self.assertIn("damaged", self.cluster.ctl("status").stdout)
+        self.cluster.let_the_leader_see()   # The mark takes a moment to be replicated.
         self.cluster.nodes[0].kill()
         self.cluster.nodes[0].start()
         self.wait_readiness(damaged, "incomplete")
@@ -50,17 +64,19 @@ class UnfitNodes(gateway_kit.GatewayCase):
         self.assertIn("data-node-damaged", codes(status(self.cluster)))
         clock_kit.shift_clock(sound, 0)
         self.wait_readiness(damaged, "incomplete")
-        self.assertIn("move the shard's data and WAL directories away", self.assert_ends(self.start("heal"), "refused"))
-        disk_kit.restart(damaged, lambda: damaged.lose_shards(DATABASE))
-        pc.wait_for("the node is barred again", is_barred, 60, 0.02)
-        volume_kit.write_to_all(sound, range(4000, 4050))   # This creates the copy again.
-        for _ in range(4):
-            status(self.cluster)
-            time.sleep(1)
-            self.assertTrue(is_barred() and damaged.gateway.metrics()["shards_behind"])
-        self.assert_ends(self.start("heal"))
-        self.wait_readiness(damaged, "ok")
-        self.assertEqual(damaged.count(DATABASE), 4050)
+        self.assert_barred_until_healed(damaged, sound)
+
+    def test_a_copy_that_is_damaged_while_no_server_runs(self):
+        damaged, sound = self.begin_with(2)
+        damaged.flush_shard(1)
+        self.cluster.wait_files_recorded(damaged, 1)
+        self.cluster.nodes[0].kill()
+        damaged.kill()
+        os.truncate(disk_kit.files_of(damaged, DATABASE, 1, ".tsm")[0], 0)
+        self.cluster.nodes[0].start()
+        damaged.start()
+        self.wait_readiness(damaged, "incomplete")
+        self.assert_barred_until_healed(damaged, sound)
 
     def test_a_copy_that_is_opened_without_its_files(self):
         damaged, _ = self.begin_with(2)
