@@ -105,8 +105,8 @@ def flush_in_vain(node):
 
 
 def deadlock(world):
-    """The DELETE takes all points of a series from the newer of two files."""
-    for attempt in range(10):
+    """The DELETE takes all points of a series from the newer of two files. The node does not deadlock every time."""
+    for attempt in range(30):
         old, new = world.now - 2 * 3600 * 10**9 + attempt, world.now + attempt
         for when in (old, new):
             world.first.write(DATABASE, [f"cpu,h={host} v=1 {when}" for host in range(20)], consistency="all")

@@ -33,9 +33,8 @@ class Proof(unittest.TestCase):
             done = cluster.ctl("strays", bind=behind.http)
             self.assertEqual((done.returncode, done.stdout), (1, ""))
             self.assertIn("has no leader", done.stderr)
-            metrics = metrics_of(behind)
-            self.assertIn("almanac_data_node_bytes", metrics)
-            self.assertNotIn("almanac_data_node_stray_copies", metrics)
+            pc.wait_for("the node's listing", lambda: "almanac_data_node_bytes" in metrics_of(behind), 30)
+            self.assertNotIn("almanac_data_node_stray_copies", metrics_of(behind))
 
     def test_a_node_that_is_added_again_without_a_restart_is_ok(self):
         with kit.Cluster(1, QUICK) as cluster:
