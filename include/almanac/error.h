@@ -4,11 +4,12 @@
 // What can go wrong in a call of the metadata client, by what the caller should do about it; and
 // Expected, which carries a value or such an error.
 //
-// Layer: include/almanac, the public interface: the standard library and nothing else. Nothing here
-// throws.
+// Layer: include/almanac, the public interface: the standard library and nothing else. Only reading
+// the wrong side of an Expected throws.
 #pragma once
 
 #include <chrono>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -25,7 +26,7 @@ enum class ClientErrorCode {
   kNotFound,      ///< The node, database, policy, user .. isn't there.
   kExists,        ///< It is there already.
   kRejected,      ///< The metadata don't allow it; the message is the protocol's text.
-  kClosed,        ///< The client was closed, or not opened yet.
+  kClosed,        ///< The client is closed or not yet open, or the caller stopped a wait.
   kInternal,      ///< A defect: an answer that makes no sense, a full disk at Open().
   // Certainly did not happen; may be tried again.
   kUnavailable,  ///< No server took the request before the deadline.
@@ -52,6 +53,23 @@ struct [[nodiscard]] ClientError {
   friend bool operator==(const ClientError&, const ClientError&) = default;
 };
 
+/// Thrown when a program reads the value of an Expected that holds an error.
+class BadExpectedAccess : public std::bad_variant_access {
+ public:
+  explicit BadExpectedAccess(const ClientError& error);
+
+  [[nodiscard]] const ClientError& error() const noexcept;
+  /// The code's name and the message: "not_found: user not found".
+  [[nodiscard]] const char* what() const noexcept override;
+
+  /// Defined in the library, so that this header compiles with -fno-exceptions.
+  [[noreturn]] static void Throw(const ClientError& error);
+
+ private:
+  struct Details;
+  std::shared_ptr<const Details> details_;  ///< Shared, so that a copy cannot throw.
+};
+
 /// A value, or why there is none. Thread-compatible.
 template <typename T>
 class [[nodiscard]] Expected {
@@ -62,10 +80,16 @@ class [[nodiscard]] Expected {
   [[nodiscard]] bool has_value() const { return state_.index() == 0; }
   explicit operator bool() const { return has_value(); }
 
-  /// Only with a value; without one std::bad_variant_access is thrown.
-  [[nodiscard]] T& value() & { return std::get<0>(state_); }
-  [[nodiscard]] const T& value() const& { return std::get<0>(state_); }
-  [[nodiscard]] T&& value() && { return std::get<0>(std::move(state_)); }
+  /// Without a value, all of these throw BadExpectedAccess.
+  [[nodiscard]] T& value() & {
+    RequireValue();
+    return std::get<0>(state_);
+  }
+  [[nodiscard]] const T& value() const& {
+    RequireValue();
+    return std::get<0>(state_);
+  }
+  [[nodiscard]] T&& value() && { return std::move(value()); }
   [[nodiscard]] T& operator*() & { return value(); }
   [[nodiscard]] const T& operator*() const& { return value(); }
   [[nodiscard]] T&& operator*() && { return std::move(*this).value(); }
@@ -76,6 +100,10 @@ class [[nodiscard]] Expected {
   [[nodiscard]] const ClientError& error() const { return std::get<1>(state_); }
 
  private:
+  void RequireValue() const {
+    if (!has_value()) BadExpectedAccess::Throw(error());
+  }
+
   std::variant<T, ClientError> state_;
 };
 
@@ -88,6 +116,10 @@ class [[nodiscard]] Expected<void> {
 
   [[nodiscard]] bool has_value() const { return state_.index() == 0; }
   explicit operator bool() const { return has_value(); }
+  /// Throws BadExpectedAccess after a failure.
+  void value() const {
+    if (!has_value()) BadExpectedAccess::Throw(error());
+  }
   [[nodiscard]] const ClientError& error() const { return std::get<1>(state_); }
 
  private:

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -160,6 +161,14 @@ class MetaClient {
   [[nodiscard]] Expected<Metadata> WaitForIndex(std::uint64_t index, Timeout timeout = {});
   /// The first version after `seen`: a higher index, or another history. kTimeout.
   [[nodiscard]] Expected<Metadata> WaitForChange(const Metadata& seen, Timeout timeout = {});
+  /// The same waits, which `stop` can cancel. Once a stop is requested they return kClosed, even if
+  /// the version has arrived, so a loop also ends on a busy cluster. The client stays open.
+  [[nodiscard]] Expected<Metadata> WaitForIndexOrStop(std::uint64_t index,
+                                                      const std::stop_token& stop,
+                                                      Timeout timeout = {});
+  [[nodiscard]] Expected<Metadata> WaitForChangeOrStop(const Metadata& seen,
+                                                       const std::stop_token& stop,
+                                                       Timeout timeout = {});
 
   [[nodiscard]] Freshness freshness() const;
 

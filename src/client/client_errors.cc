@@ -3,6 +3,8 @@
 #include "client/client_errors.h"
 
 #include <array>
+#include <memory>
+#include <string>
 
 namespace almanac {
 
@@ -33,6 +35,21 @@ std::string_view Name(ClientErrorCode code) {
   }
   return "unknown";
 }
+
+struct BadExpectedAccess::Details {
+  ClientError error;
+  std::string text;
+};
+
+BadExpectedAccess::BadExpectedAccess(const ClientError& error)
+    : details_(std::make_shared<const Details>(
+          Details{error, std::string(Name(error.code)) + ": " + error.message})) {}
+
+const ClientError& BadExpectedAccess::error() const noexcept { return details_->error; }
+
+const char* BadExpectedAccess::what() const noexcept { return details_->text.c_str(); }
+
+void BadExpectedAccess::Throw(const ClientError& error) { throw BadExpectedAccess(error); }
 
 }  // namespace almanac
 

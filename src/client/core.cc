@@ -389,10 +389,11 @@ Expected<Metadata> Core::ReadConsistent(Deadline deadline) {
 }
 
 Expected<Metadata> Core::Await(const std::function<bool(const model::Cluster&)>& holds,
-                               Deadline deadline) {
+                               Deadline deadline, const std::stop_token& stop) {
   if (auto open = CheckOpen(); !open) return open.error();
-  if (ClusterPtr cluster = cell_.Await(holds, deadline)) return Metadata(std::move(cluster));
+  if (ClusterPtr cluster = cell_.Await(holds, deadline, stop)) return Metadata(std::move(cluster));
   if (closing_.is_closed()) return ClosedError();
+  if (stop.stop_requested()) return ClientError{ClientErrorCode::kClosed, "the wait was cancelled"};
   return ClientError{ClientErrorCode::kTimeout, "the change did not arrive before the deadline"};
 }
 

@@ -11,6 +11,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -85,7 +86,7 @@ class Core {
   [[nodiscard]] Expected<Answer> Request(const Ask& ask);
   [[nodiscard]] Expected<Metadata> ReadConsistent(Deadline deadline);
   [[nodiscard]] Expected<Metadata> Await(const std::function<bool(const model::Cluster&)>& holds,
-                                         Deadline deadline);
+                                         Deadline deadline, const std::stop_token& stop = {});
 
   [[nodiscard]] Metadata metadata() const { return Metadata(cell_.Load()); }
   [[nodiscard]] const SnapshotCell& cell() const { return cell_; }

@@ -67,18 +67,28 @@ Expected<std::uint64_t> MetaClient::Barrier(Timeout timeout) {
 }
 
 Expected<Metadata> MetaClient::WaitForIndex(std::uint64_t index, Timeout timeout) {
+  return WaitForIndexOrStop(index, {}, timeout);
+}
+
+Expected<Metadata> MetaClient::WaitForIndexOrStop(std::uint64_t index, const std::stop_token& stop,
+                                                  Timeout timeout) {
   return core_->Await(
       [&](const model::Cluster& cluster) { return cluster.index().value() >= index; },
-      core_->DeadlineOf(timeout));
+      core_->DeadlineOf(timeout), stop);
 }
 
 Expected<Metadata> MetaClient::WaitForChange(const Metadata& seen, Timeout timeout) {
+  return WaitForChangeOrStop(seen, {}, timeout);
+}
+
+Expected<Metadata> MetaClient::WaitForChangeOrStop(const Metadata& seen,
+                                                   const std::stop_token& stop, Timeout timeout) {
   return core_->Await(
       [&](const model::Cluster& cluster) {
         return cluster.index() > seen.cluster()->index() ||
                cluster.group_id() != seen.cluster()->group_id();
       },
-      core_->DeadlineOf(timeout));
+      core_->DeadlineOf(timeout), stop);
 }
 
 Freshness MetaClient::freshness() const { return core_->freshness(); }

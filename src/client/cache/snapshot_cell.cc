@@ -132,11 +132,18 @@ std::optional<Instant> SnapshotCell::last_contact() const {
 }
 
 ClusterPtr SnapshotCell::Await(const std::function<bool(const model::Cluster&)>& holds,
-                               Deadline deadline) const {
+                               Deadline deadline, const std::stop_token& stop) const {
+  // The callback takes the lock, so it cannot run between the check and the wait. It is registered
+  // and removed without the lock, because registering may run it and removing may wait for it.
+  const std::stop_callback wake(stop, [this] {
+    const std::lock_guard waking(mutex_);
+    changed_.NotifyAll();
+  });
   std::unique_lock lock(mutex_);
+  const auto has_ended = [&] { return is_closed_ || stop.stop_requested(); };
   const bool is_there =
-      changed_.WaitUntil(lock, deadline, [&] { return is_closed_ || holds(*current_); });
-  return is_there && !is_closed_ ? current_ : nullptr;
+      changed_.WaitUntil(lock, deadline, [&] { return has_ended() || holds(*current_); });
+  return is_there && !has_ended() ? current_ : nullptr;
 }
 
 bool SnapshotCell::AwaitVersionAfter(std::uint64_t seen) const {

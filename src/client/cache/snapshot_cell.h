@@ -13,6 +13,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <vector>
 
 #include "base/clock.h"
@@ -60,9 +61,10 @@ class SnapshotCell {
   /// When a server last sent or confirmed what is here; without a value if none has.
   [[nodiscard]] std::optional<Instant> last_contact() const;
 
-  /// Waits until `holds` is true of the current version; null at the deadline, and when closed.
+  /// Waits until `holds` is true of the current version; null at the deadline, when closed, and
+  /// after a stop request.
   [[nodiscard]] ClusterPtr Await(const std::function<bool(const model::Cluster&)>& holds,
-                                 Deadline deadline) const;
+                                 Deadline deadline, const std::stop_token& stop = {}) const;
   /// Waits for a version other than `seen`; false when closed.
   [[nodiscard]] bool AwaitVersionAfter(std::uint64_t seen) const;
 
