@@ -409,7 +409,7 @@ using CommandVariant = std::variant<
     BeginRestore, HoldRestore, FinishRestore, AbortRestore, RecordBackup, RecordVerdicts, NoteNode,
     NoteLeader, NoteShards, GiveUpShards, RecordMerge, SetPlacementRule, SetHomes, RestorePlacement,
     SetMaintenance, RecordDisk, SettleCopies, HoldTask, MoveDatabase, PassLease, GrantQueries,
-    ForgetRunner, NoteFiles>;
+    ForgetRunner, NoteFiles, NoteProcess>;
 
 /// Any command. Copies and moves are defined in commands.cc: the standard library instantiates
 /// thousands of functions for those of so large a variant, in each file that uses them.

@@ -25,6 +25,7 @@ enum class FeatureLevel : std::uint32_t {
   kDatabaseMoves,  ///< Moves of whole databases, records of flushed copies, PassLease.
   kEvidence,       ///< Evidence that names its disks; records of the runs of continuous queries.
   kTurns,          ///< Expiry does not bar a node that runs the continuous queries at each turn.
+  kDoubts,         ///< Records of what copies may lack; NoteProcess.
   kEnd,
 };
 

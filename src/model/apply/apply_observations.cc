@@ -79,6 +79,17 @@ Outcome ApplyTo(Draft& draft, const NoteNode& command, const EntryContext& entry
   return {};
 }
 
+Outcome ApplyTo(Draft& draft, const NoteProcess& command, const EntryContext&) {
+  if (FindDataNode(draft.state, command.process.node) == nullptr) return Rejected("node not found");
+  Observations observations = ObservationsOf(draft.internal);
+  std::erase_if(observations.processes, [&](const NotedProcess& each) {
+    return each.node == command.process.node || FindDataNode(draft.state, each.node) == nullptr;
+  });
+  observations.processes.push_back(command.process);
+  StoreObservations(draft, std::move(observations));
+  return {};
+}
+
 Outcome ApplyTo(Draft& draft, const NoteLeader& command, const EntryContext&) {
   Observations observations = ObservationsOf(draft.internal);
   observations.leader = command.leader;

@@ -69,6 +69,7 @@ void DropCopyRecords(Draft& draft, NodeId node);
 struct NotedCondition;
 Outcome ApplyTo(Draft& draft, const RecordVerdicts& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const NoteNode& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const NoteProcess& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const NoteLeader& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const NoteShards& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const GiveUpShards& command, const EntryContext& entry);

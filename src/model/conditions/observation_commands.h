@@ -68,6 +68,25 @@ struct NoteNode {
   std::string cause{};  ///< For the event.
 };
 
+/// What the events have reported of a data node's latest process, so that the next leader neither
+/// repeats an event nor omits one.
+struct NotedProcess {
+  NodeId node{};
+  std::int64_t started = 0;       ///< Unix nanoseconds by the node's clock, or 0 if unknown.
+  std::uint64_t failed_runs = 0;  ///< Of continuous queries, since that start.
+};
+
+/// Replaces the node's NotedProcess. The other two fields are for the events.
+struct NoteProcess {
+  static constexpr int kType = 1095;
+  static constexpr std::string_view kName = "NoteProcess";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kDoubts;
+  NotedProcess process{};
+  bool has_restarted = false;
+  /// If not 0, runs have failed, and results from this time on may be missing. Unix nanoseconds.
+  std::int64_t gap_since = 0;
+};
+
 /// A leader proposes this if it is not the one that was noted last.
 struct NoteLeader {
   static constexpr int kType = 1082;

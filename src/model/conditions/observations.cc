@@ -52,6 +52,12 @@ Digest StateDigest(const Observations& observations) {
         .Add(std::uint64_t{static_cast<std::uint32_t>(noted.condition)})
         .Add(static_cast<std::uint64_t>(noted.since));
   }
+  for (const NotedProcess& process : observations.processes) {
+    builder.Add("process")
+        .Add(process.node.value())
+        .Add(static_cast<std::uint64_t>(process.started))
+        .Add(process.failed_runs);
+  }
   // Only where there are any, so that snapshots of earlier levels keep their digest.
   if (!observations.notes.empty()) builder.Add("notes").Add(observations.notes.summary().Finish());
   return builder.Finish();

@@ -52,6 +52,7 @@ struct Observations {
   std::vector<NotedCondition> conditions{};  ///< Sorted.
   PersistentMap<ShardId, ShardVerdict, ShardVerdictTraits> verdicts{};
   PersistentMap<ShardId, ShardNote, ShardNoteTraits> notes{};
+  std::vector<NotedProcess> processes{};  ///< At most one for each node.
 
   /// Null if the node is not in that condition.
   [[nodiscard]] const NotedCondition* Find(NodeId node, NodeCondition condition) const;

@@ -132,6 +132,7 @@ void Describe(EventScope& scope, const RecordMerge& command);
 
 // describe_observations.cc
 void Describe(EventScope& scope, const NoteNode& command);
+void Describe(EventScope& scope, const NoteProcess& command);
 void Describe(EventScope& scope, const NoteLeader& command);
 void Describe(EventScope& scope, const NoteShards& command);
 void Describe(EventScope& scope, const GiveUpShards& command);

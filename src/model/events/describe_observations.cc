@@ -35,6 +35,23 @@ void DescribePresence(EventScope& scope, ShardId id) {
             "policy " + shard.policy->name);
 }
 
+void DescribeRestart(EventScope& scope, const Node& node, std::int64_t started) {
+  constexpr const char* kAction = "data-node.restart";
+  const EventFilter last_day{
+      .since = ClampedSum(scope.now, -Duration(std::chrono::days(1)).count()), .action = kAction};
+  const auto number =
+      1 + std::ranges::count(EventsOf(scope.before.private_state()).Select(last_day),
+                             EventText(node.tcp_address), &Event::object);
+  if (number > kRestartEventsPerDay) return;
+  std::string detail =
+      started == 0 ? "its start time is unknown"
+                   : "started at " + FormatGoTime(WallTime{started - started % 1'000'000'000});
+  if (number == kRestartEventsPerDay) {
+    detail += "; only " + std::to_string(number) + " restarts in 24 hours are recorded";
+  }
+  scope.Add(kAction, "", node.tcp_address, detail);
+}
+
 }  // namespace
 
 void Describe(EventScope& scope, const NoteNode& command) {
@@ -80,23 +97,21 @@ void Describe(EventScope& scope, const RecordDisk& command) {
 void Describe(EventScope& scope, const NoteFiles& command) {
   const std::int64_t before = DisksOf(scope.before).Find(command.node)->started;
   const Node* node = FindDataNode(scope.after.state, command.node);
-  if (scope.before.feature_level() < FeatureLevel::kTurns || node == nullptr || before == 0 ||
-      before == command.started) {
-    return;
+  // At later levels, NoteProcess reports restarts.
+  if (scope.before.feature_level() == FeatureLevel::kTurns && node != nullptr && before != 0 &&
+      before != command.started) {
+    DescribeRestart(scope, *node, command.started);
   }
-  constexpr const char* kAction = "data-node.restart";
-  const EventFilter last_day{
-      .since = ClampedSum(scope.now, -Duration(std::chrono::days(1)).count()), .action = kAction};
-  const auto number =
-      1 + std::ranges::count(EventsOf(scope.before.private_state()).Select(last_day),
-                             EventText(node->tcp_address), &Event::object);
-  if (number > kRestartEventsPerDay) return;
-  std::string detail =
-      "started at " + FormatGoTime(WallTime{command.started - command.started % 1'000'000'000});
-  if (number == kRestartEventsPerDay) {
-    detail += "; only " + std::to_string(number) + " restarts in 24 hours are recorded";
-  }
-  scope.Add(kAction, "", node->tcp_address, detail);
+}
+
+void Describe(EventScope& scope, const NoteProcess& command) {
+  const Node& node = *FindDataNode(scope.after.state, command.process.node);
+  if (command.has_restarted) DescribeRestart(scope, node, command.process.started);
+  if (command.gap_since == 0) return;
+  scope.Add("continuous-query.gap", "", node.tcp_address,
+            "continuous queries have failed on this node, whose log names them; results may be "
+            "missing since " +
+                FormatGoTime(WallTime{command.gap_since}));
 }
 
 void Describe(EventScope& scope, const SettleCopies& command) { Describe(scope, command.job); }

@@ -207,6 +207,11 @@ void Read(Line& l, NoteNode& c) {
   c = {NodeId(l.Number("node")), ParseEnum<NodeCondition>(l.Text("condition")), l.Flag("holds"),
        l.MaybeText("cause").value_or("")};
 }
+void Read(Line& l, NoteProcess& c) {
+  c = {{NodeId(l.Number("node")), l.Time("started"), l.NumberOr("failed", 0)},
+       l.Flag("restarted"),
+       l.MaybeTime("gap").value_or(0)};
+}
 void Read(Line& l, NoteLeader& c) { c = {RaftId(l.Number("leader"))}; }
 void Read(Line& l, NoteShards& c) {
   const std::uint64_t bytes = l.NumberOr("bytes", 0);

@@ -52,6 +52,22 @@ struct Layout<model::NoteNode> {
 };
 
 template <>
+struct Layout<model::NotedProcess> {
+  using T = model::NotedProcess;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "started", &T::started),
+                 Required(3, "failed_runs", &T::failed_runs)};
+};
+
+template <>
+struct Layout<model::NoteProcess> {
+  using T = model::NoteProcess;
+  static constexpr auto kRows = std::tuple{Required(1, "process", &T::process),
+                                           Required(2, "has_restarted", &T::has_restarted),
+                                           Required(3, "gap_since", &T::gap_since)};
+};
+
+template <>
 struct Layout<model::NoteLeader> {
   using T = model::NoteLeader;
   static constexpr auto kRows = std::tuple{Required(1, "leader", &T::leader)};
@@ -99,7 +115,8 @@ template <>
 struct Layout<model::Observations> {
   using T = model::Observations;
   static constexpr auto kRows =
-      std::tuple{Required(1, "leader", &T::leader), Repeated(2, "conditions", &T::conditions)};
+      std::tuple{Required(1, "leader", &T::leader), Repeated(2, "conditions", &T::conditions),
+                 Repeated(9, "processes", &T::processes)};
 };
 
 }  // namespace almanac::wire
