@@ -53,6 +53,8 @@ Outcome ApplyTo(Draft& draft, const RecordVerdicts& command, const EntryContext&
       continue;
     }
     verdict.problem = EventText(verdict.problem);
+    // An older server ignores this field, and all replicas must agree.
+    if (draft.internal.feature_level < FeatureLevel::kDoubts) verdict.copies.clear();
     observations.verdicts.Set(shard, std::move(verdict));
   }
   StoreObservations(draft, std::move(observations));

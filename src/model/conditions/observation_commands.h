@@ -29,6 +29,16 @@ struct IncompleteCopy {
   friend bool operator==(const IncompleteCopy&, const IncompleteCopy&) = default;
 };
 
+/// The files that one owner had when its copy was found equal to the others.
+struct VerifiedCopy {
+  NodeId node{};
+  std::uint64_t digest = 0;  ///< A tsm::CopyDigest.
+  std::uint64_t bytes = 0;   ///< Of its TSM files and tombstone files.
+  /// Each block has passed its checksum. A comparison does not check files that both copies have.
+  bool is_checked = false;
+  friend bool operator==(const VerifiedCopy&, const VerifiedCopy&) = default;
+};
+
 /// The result of comparing all replicas of a shard.
 struct ShardVerdict {
   ShardId shard{};
@@ -41,6 +51,10 @@ struct ShardVerdict {
   /// Owners whose index lacks series that their files have. From level kDiskEpochs on.
   std::vector<IncompleteCopy> unindexed{};
   LogIndex disks_as_of{};  ///< See evidence.h.
+  /// Files with these digests hold the same values, on whichever node they are. It has every owner
+  /// if the verdict is clean, rests on whole, witnessed streams of a shard at rest, and excuses no
+  /// value. Otherwise it is empty. From level kDoubts on.
+  std::vector<VerifiedCopy> copies{};
 
   [[nodiscard]] bool is_clean() const {
     return incomplete.empty() && conflicts == 0 && problem.empty() && unindexed.empty();

@@ -22,6 +22,10 @@ SequenceDigest ShardVerdictTraits::Of(const ShardVerdict& verdict) {
     builder.Add("unindexed").Add(copy.node.value()).Add(copy.missing);
   }
   if (verdict.disks_as_of != LogIndex()) builder.Add("disks").Add(verdict.disks_as_of.value());
+  for (const VerifiedCopy& copy : verdict.copies) {
+    builder.Add("copy").Add(copy.node.value()).Add(copy.digest).Add(copy.bytes);
+    builder.Add(std::uint64_t{copy.is_checked});
+  }
   return SequenceDigest(builder.Finish());
 }
 

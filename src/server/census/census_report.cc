@@ -7,6 +7,7 @@
 
 #include "base/go/go_time.h"
 #include "base/numbers.h"
+#include "datanode/listing_hash.h"
 #include "datanode/marker.h"
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
@@ -59,12 +60,10 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
   copies.reserve(listed.size());
   for (const auto& [shard, held] : listed) {
     const ListedCopy* before = previous == nullptr ? nullptr : previous->Find(shard);
-    const Digest version =
-        DigestBuilder().Add(held.size_bytes).Add(held.last_modified).Add(held.error).Finish();
     const bool is_marker = datanode::IsMarker(shard) && !model::FindShard(*cluster, shard);
     (is_marker ? markers : copies)
         .push_back({shard, held.size_bytes, !held.error.empty(),
-                    before == nullptr ? now : before->seen_since, version.value,
+                    before == nullptr ? now : before->seen_since, datanode::ListedVersion(held),
                     held.state != "cold",
                     ParseGoTime(held.last_modified)
                         .value_or(std::nullopt)
@@ -188,15 +187,15 @@ std::optional<std::uint64_t> CensusReport::BytesOf(NodeId node, ShardId shard) c
 }
 
 std::optional<std::uint64_t> CensusReport::HashOfListings(const model::Shard& shard) const {
-  DigestBuilder listings;
+  datanode::ListingHash listings;
   for (const model::ShardOwner& owner : shard.owners) {
     const DataNodeReport* node = Find(owner.node_id);
     if (node == nullptr) continue;
     if (!node->is_listed()) return std::nullopt;
     const ListedCopy* copy = node->listing->Find(shard.id);
-    listings.Add(owner.node_id.value()).Add(copy == nullptr ? 0 : copy->version);
+    listings.Add(owner.node_id, copy == nullptr ? 0 : copy->version);
   }
-  return listings.Finish().value;
+  return listings.Finish();
 }
 
 bool IsKept(const model::Database& database, const model::ShardGroup& group) {

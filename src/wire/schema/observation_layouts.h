@@ -24,6 +24,14 @@ struct Layout<model::IncompleteCopy> {
 };
 
 template <>
+struct Layout<model::VerifiedCopy> {
+  using T = model::VerifiedCopy;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "digest", &T::digest),
+                 Required(3, "bytes", &T::bytes), Required(4, "is_checked", &T::is_checked)};
+};
+
+template <>
 struct Layout<model::ShardVerdict> {
   using T = model::ShardVerdict;
   static constexpr auto kRows = std::tuple{Required(1, "shard", &T::shard),
@@ -33,7 +41,8 @@ struct Layout<model::ShardVerdict> {
                                            Required(5, "conflicts", &T::conflicts),
                                            Required(6, "problem", &T::problem),
                                            Repeated(7, "unindexed", &T::unindexed),
-                                           Defaulted(8, "disks_as_of", &T::disks_as_of)};
+                                           Defaulted(8, "disks_as_of", &T::disks_as_of),
+                                           Repeated(9, "copies", &T::copies)};
 };
 
 template <>
