@@ -25,8 +25,12 @@ constexpr seconds kLeavePatience{20};  // 10 s until it sees itself gone.
 constexpr seconds kHandoffPatience{30};
 constexpr seconds kConnectionTestPatience{6};  // The default dial-timeout is 1 s.
 constexpr seconds kBarrierPatience{5};
-/// With the inmem index, a removal visits each series of the shard.
 constexpr hours kRemovePatience{1};
+/// A removal syncs the series file once for each series that no other shard has. On busy cores,
+/// that has taken 4 ms.
+constexpr std::chrono::milliseconds kRemovePatiencePerSeries{20};
+constexpr std::chrono::milliseconds kCountPatiencePerSeries{1};
+constexpr hours kTimeForSeriesMax{24};
 /// During slower work, the node must respond to another request this often.
 constexpr seconds kLivenessInterval{5};
 /// A connection that fails sooner was refused; a later failure is a timeout.
@@ -109,6 +113,11 @@ std::optional<tsm::ValueType> FieldTypeOf(const dn::MapTypeAnswer& answer) {
 }
 
 }  // namespace
+
+Duration TimeForSeries(std::uint64_t series, Duration each) {
+  const auto most = static_cast<std::uint64_t>(kTimeForSeriesMax / each);
+  return each * static_cast<std::int64_t>(std::min(series, most));
+}
 
 std::string ShardPath::Directory() const {
   return database + "/" + policy + "/" + std::to_string(id.value()) + "/";
@@ -224,9 +233,11 @@ Status Client::RemoveShard(const std::string& address, ShardId shard) {
                  Failures::kExplained, WhileAlive(address, kRemovePatience));
 }
 
-Status Client::EnsureRemoved(const std::string& address, ShardId shard) const {
+Status Client::EnsureRemoved(const std::string& address, ShardId shard,
+                             std::uint64_t series) const {
+  const Duration patience = kRemovePatience + TimeForSeries(series, kRemovePatiencePerSeries);
   Status removed = Command(address, dn::EncodeRequest(dn::RemoveShardRequest{shard}), kSilenceMax,
-                           Failures::kPlain, WhileAlive(address, kRemovePatience));
+                           Failures::kPlain, WhileAlive(address, patience));
   const bool was_absent = !removed && removed.error().code == ErrorCode::kRejected &&
                           removed.error().message == kShardNotFoundText;
   return was_absent ? Status{} : removed;
@@ -300,9 +311,11 @@ Result<std::optional<tsm::ValueType>> Client::TypeOfField(const std::string& add
       .map(FieldTypeOf);
 }
 
-Result<std::uint64_t> Client::CountIndexedSeries(const std::string& address, ShardId shard) const {
+Result<std::uint64_t> Client::CountIndexedSeries(const std::string& address, ShardId shard,
+                                                 std::uint64_t expected) const {
+  const Duration patience = kSlowWorkMax + TimeForSeries(expected, kCountPatiencePerSeries);
   const auto answer = Ask(address, dn::EncodeRequest(dn::IteratorCostRequest{shard}), kSilenceMax,
-                          Failures::kPlain, WhileAlive(address, kSlowWorkMax))
+                          Failures::kPlain, WhileAlive(address, patience))
                           .and_then(dn::DecodeIteratorCostAnswer);
   if (!answer) return tl::unexpected(answer.error());
   if (const Status reported = StatusOf(answer->error, address); !reported) {

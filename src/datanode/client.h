@@ -35,6 +35,10 @@ inline constexpr std::chrono::seconds kPauseMax{60};
 /// How long a flush or a write may take while the node responds to other requests.
 inline constexpr std::chrono::minutes kSlowWorkMax{2};
 
+/// The time that a node gets for silent work on `series` series, besides the call's fixed timeout.
+/// The result is at most a day, whatever number a node has reported.
+[[nodiscard]] Duration TimeForSeries(std::uint64_t series, Duration each);
+
 /// Where a node keeps a shard.
 struct ShardPath {
   std::string database;
@@ -73,8 +77,10 @@ class Client final : public DataNodeRpc {
   /// Its cost grows with the node's shards. kTimeout while the node receives an upload.
   [[nodiscard]] Result<std::map<ShardId, HeldShard>> ListShards(const std::string& address,
                                                                 Duration patience) const;
-  /// As RemoveShard, but it also succeeds if the node has no copy.
-  [[nodiscard]] Status EnsureRemoved(const std::string& address, ShardId shard) const;
+  /// As RemoveShard, but it also succeeds if the node has no copy. The deadline grows with the
+  /// copy's `series`.
+  [[nodiscard]] Status EnsureRemoved(const std::string& address, ShardId shard,
+                                     std::uint64_t series = 0) const;
   /// An empty write, which creates the shard unless it exists. kInvalid if the copy failed to open.
   /// kPrecondition, here and in WriteShard(): the node's disk is full.
   [[nodiscard]] Status CreateShard(const std::string& address, const ShardPath& shard) const;
@@ -93,9 +99,10 @@ class Client final : public DataNodeRpc {
                                                                   std::string_view measurement,
                                                                   std::string_view field) const;
   /// How many series the shard's index has; 0 if the node lacks the shard. With the inmem index,
-  /// the count covers the whole database. Its cost grows with the series.
-  [[nodiscard]] Result<std::uint64_t> CountIndexedSeries(const std::string& address,
-                                                         ShardId shard) const;
+  /// the count covers the whole database. Its cost grows with the series, so its deadline grows
+  /// with the `expected` number.
+  [[nodiscard]] Result<std::uint64_t> CountIndexedSeries(const std::string& address, ShardId shard,
+                                                         std::uint64_t expected = 0) const;
   /// The running DELETE and DROP statements that clients have sent to this node. The other nodes
   /// execute them too, but do not list them.
   [[nodiscard]] Result<std::vector<RunningDelete>> ListDeletes(const std::string& address) const;

@@ -114,6 +114,11 @@ struct NodeStatistics {
     const auto found = shards.find(shard);
     return found == shards.end() ? nullptr : &found->second;
   }
+  /// The series in the copy's index; 0 if that is unknown.
+  [[nodiscard]] std::uint64_t SeriesOf(ShardId shard) const {
+    const ShardCounters* counters = Find(shard);
+    return counters == nullptr ? 0 : counters->indexed_series.value_or(0);
+  }
 };
 
 /// When the node's process started, in Unix nanoseconds by its clock; 0 if that is unknown.

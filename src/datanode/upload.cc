@@ -24,11 +24,11 @@ constexpr std::string_view kUploadRequest = "\x03\x07";
 /// It shows no progress meanwhile, so it gets a minute, and time for that work at rates far below
 /// the usual ones. A node that takes longer has hung.
 constexpr std::chrono::seconds kIndexingPatienceMin{60};
-constexpr std::chrono::seconds kIndexingPatienceMax{3600};
 constexpr std::uint64_t kIndexBytesPerSecondMin = 250'000;
 constexpr std::uint64_t kSyncedBytesPerSecondMin = 20'000'000;
 /// Reopening rebuilds the shard's index.
 constexpr std::chrono::minutes kReopenPatience{10};
+constexpr std::chrono::milliseconds kReopenPatiencePerSeries{1};
 /// How long sending one piece may take. The node syncs each file, of up to 2 GB, before it reads
 /// the next one.
 constexpr std::chrono::minutes kPiecePatience{10};
@@ -80,15 +80,17 @@ std::string Markers(const ShardPath& shard) {
   return entries;
 }
 
+enum class CutCause : std::uint8_t { kNone, kStalledWrites, kSilence };
+
 /// Until it is destroyed, triggers `cut` if the node's writes stall or the node stays silent. Read
 /// `cause` after the destruction.
 class UploadWatch {
  public:
   UploadWatch(const Client& client, const std::string& address, const UploadGuard& guard,
-              std::stop_source cut, std::string_view* cause)
+              std::stop_source cut, CutCause* cause)
       : thread_("upload-guard", [this, client, address, guard, cut, cause]() mutable {
           *cause = FindCause(client.With(ended_.get_token()), address, guard);
-          if (!cause->empty()) cut.request_stop();
+          if (*cause != CutCause::kNone) cut.request_stop();
         }) {}
   ~UploadWatch() {
     const std::lock_guard lock(mutex_);
@@ -99,17 +101,16 @@ class UploadWatch {
   UploadWatch& operator=(const UploadWatch&) = delete;
 
  private:
-  /// Empty if the watch has ended.
-  std::string_view FindCause(const Client& client, const std::string& address,
-                             const UploadGuard& guard) {
+  /// kNone if the watch has ended.
+  CutCause FindCause(const Client& client, const std::string& address, const UploadGuard& guard) {
     const Clock& clock = client.clock();
     for (Instant heard = clock.Now(); !AwaitEnd(clock.Now() + guard.probe_interval);) {
       const auto is_stalled = client.AreWritesStalled(address, guard.stall_max);
-      if (is_stalled.value_or(false)) return "stopped accepting writes";
+      if (is_stalled.value_or(false)) return CutCause::kStalledWrites;
       if (is_stalled) heard = clock.Now();
-      if (clock.Now() - heard >= kPauseMax) return "stopped responding";
+      if (clock.Now() - heard >= kPauseMax) return CutCause::kSilence;
     }
-    return "";
+    return CutCause::kNone;
   }
   bool AwaitEnd(Deadline until) {
     std::unique_lock lock(mutex_);
@@ -164,7 +165,7 @@ class TarUpload final : public UploadWriter {
   [[nodiscard]] std::chrono::seconds IndexingPatience() const {
     const std::chrono::seconds work(index_bytes_ / kIndexBytesPerSecondMin +
                                     size_ / kSyncedBytesPerSecondMin);
-    return std::min(kIndexingPatienceMin + work, kIndexingPatienceMax);
+    return kIndexingPatienceMin + work;
   }
 
  private:
@@ -210,7 +211,7 @@ Result<FileTally> Transfer(const Client& client, const std::string& address, con
   if (!connection) return tl::unexpected(connection.error());
   TarUpload upload(**connection, shard, end.get_token());
   Status sent;
-  std::string_view cause;
+  CutCause cause = CutCause::kNone;
   try {
     // The node's indexing cannot be interrupted, so the watch ends when the last byte is sent.
     const UploadWatch watch(client, address, guard, cut, &cause);
@@ -219,9 +220,11 @@ Result<FileTally> Transfer(const Client& client, const std::string& address, con
     return Fail(ErrorCode::kUnavailable, std::string("cannot start a thread: ") + error.what());
   }
   if (cut.stop_requested() && !client.stop().stop_requested()) {
-    return Fail(ErrorCode::kTimeout, "the upload of shard " + std::to_string(shard.id.value()) +
-                                         " was cut, because data node " + address + " " +
-                                         std::string(cause));
+    const bool is_silent = cause == CutCause::kSilence;
+    return Fail(is_silent ? ErrorCode::kTimeout : ErrorCode::kExhausted,
+                "the upload of shard " + std::to_string(shard.id.value()) +
+                    " was cut, because data node " + address +
+                    (is_silent ? " stopped responding" : " stopped accepting writes"));
   }
   if (upload.was_closed_by_node() &&
       client.AreWritesStalled(address, guard.stall_max).has_value()) {
@@ -315,11 +318,13 @@ Status UploadShard(const Client& client, const std::string& address, const Shard
   return {};
 }
 
-Status ReopenShard(const Client& client, const std::string& address, ShardId shard) {
+Status ReopenShard(const Client& client, const std::string& address, ShardId shard,
+                   std::uint64_t series) {
+  const Duration patience = kReopenPatience + TimeForSeries(series, kReopenPatiencePerSeries);
   const auto connection = client.Send(address, UploadRequest(shard).append(tsm::TarEndMark()));
   if (!connection) return tl::unexpected(connection.error());
   std::array<char, 1> unused{};
-  const auto closed = client.AwaitResponse(address, **connection, unused, kReopenPatience);
+  const auto closed = client.AwaitResponse(address, **connection, unused, patience);
   if (!closed) return tl::unexpected(closed.error());
   return {};
 }

@@ -43,6 +43,11 @@ struct UploadGuard {
   std::uint64_t listed_bytes = 1 << 20;
 };
 
+/// How often the guard may cut the uploads of one copy before the caller gives up. A cut is no
+/// fault of the node, but it delays the node's writes, and the next upload starts from its first
+/// byte.
+inline constexpr unsigned kCutUploadsMax = 20;
+
 /// Creates the shard, sends what `send` writes, and confirms that the node has indexed the files
 /// and reopened the shard with all of them. Run one upload or removal at a time on a node, and
 /// first create the shards that it will soon need.
@@ -51,15 +56,17 @@ struct UploadGuard {
 ///   kExists          the node already has a copy, which was not touched
 ///   kUnknownOutcome  the node has hung after the upload; a removal would hang too
 ///   kPrecondition    the node did not create the shard or take the files in, as on a full disk
-///   kTimeout         also: the upload was cut, because the node's writes stalled or it froze
+///   kExhausted       the guard cut the upload, because the node's writes stalled
+///   kTimeout         also: the upload was cut, because the node froze
 [[nodiscard]] Status UploadShard(const Client& client, const std::string& address,
                                  const ShardPath& shard,
                                  const std::function<Status(UploadWriter&)>& send,
                                  const UploadGuard& guard = {});
 
 /// Makes the node reopen its copy, by an upload without files. Returns once the node has closed the
-/// connection, which it also does after a failure.
-[[nodiscard]] Status ReopenShard(const Client& client, const std::string& address, ShardId shard);
+/// connection, which it also does after a failure. The deadline grows with the copy's `series`.
+[[nodiscard]] Status ReopenShard(const Client& client, const std::string& address, ShardId shard,
+                                 std::uint64_t series = 0);
 
 /// After kPrecondition, and before the copy is removed: whether the node fails to store even a
 /// small file. It gives no reason; see kStorageFailureText. Takes up to two seconds on a healthy

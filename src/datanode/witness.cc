@@ -154,7 +154,9 @@ Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
   }
   const std::tuple attempt(copy.address, copy.shard, StartOf(statistics));
   if (const std::lock_guard lock(mutex_); !attempted_.insert(attempt).second) return failure;
-  if (Status reopened = ReopenShard(copy.client, copy.address, copy.shard); !reopened) {
+  // A copy that is not loaded does not show its series, but the node's total includes them.
+  if (Status reopened = ReopenShard(copy.client, copy.address, copy.shard, statistics.series);
+      !reopened) {
     return reopened;
   }
   // This also replaces the cached listing, which no longer describes the copy.

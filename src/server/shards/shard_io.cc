@@ -279,6 +279,8 @@ ShardObservation ShardIo::Judge(const Request& request, copies::Outcome outcome,
     case kTombstones:
       return Observed(OperationCode::kTombstones,
                       "waiting for " + request.node.tcp_address + " to compact deleted points");
+    case kCut:
+      return Observed(OperationCode::kCut, reason);
     case kTypeConflict:
       return Observed(OperationCode::kTypeConflict, reason);
     case kRefused:

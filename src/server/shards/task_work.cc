@@ -208,7 +208,10 @@ std::optional<Duration> JobDriver::Retry(const TaskInCluster& at, ActiveTask& ac
     return std::nullopt;
   }
   // The pause grows with the attempt's duration, so that retries cannot keep a node busy.
-  const Duration share = NodePatience(config_.move_grace) / kAttemptsMin / 2;
+  const Duration patience =
+      NodePatience(config_.move_grace) +
+      (retry.cause == WaitCause::kTombstones ? CompactionTime(at.task().bytes) : Duration());
+  const Duration share = patience / kAttemptsMin / 2;
   const Duration pause =
       std::max(kFirstTaskBackOff * (1U << std::min(active.retries, kTaskBackOffDoublingsMax)),
                at.task().result == model::TaskResult::kNone ? std::min(worked, share) : Duration());

@@ -147,6 +147,7 @@ class FileRelay {
     if (error.code == ErrorCode::kPrecondition) outcome = Outcome::kNotAccepted;
     if (error.code == ErrorCode::kInvalid) outcome = Outcome::kRefused;
     if (error.code == ErrorCode::kUnknownOutcome) outcome = Outcome::kHung;
+    if (error.code == ErrorCode::kExhausted) outcome = Outcome::kCut;
     return tl::unexpected(Failure{outcome, error.message});
   }
 
@@ -283,7 +284,9 @@ UploadReport FileCopies::Upload(const Pair& pair, const UploadOptions& options, 
             relay.bytes()};
   }
   const std::lock_guard lock(mutex_);
-  if (step.error().outcome == Outcome::kRetry) created_.erase(pair.destination);
+  if (step.error().outcome == Outcome::kRetry || step.error().outcome == Outcome::kCut) {
+    created_.erase(pair.destination);
+  }
   return {step.error().outcome, step.error().reason, relay.bytes()};
 }
 
@@ -309,7 +312,9 @@ IndexReport FileCopies::CheckIndex(const std::string& node, const ShardIdentity&
 
 Status FileCopies::Remove(const std::string& node, ShardId shard, std::stop_token stop) {
   shared_.notes.Forget({node, shard});
-  return client_.With(std::move(stop)).EnsureRemoved(node, shard);
+  const auto statistics = shared_.witness.nodes().LastStatistics(node).value;
+  const std::uint64_t series = statistics ? statistics->SeriesOf(shard) : 0;
+  return client_.With(std::move(stop)).EnsureRemoved(node, shard, series);
 }
 
 }  // namespace almanac::server::copies

@@ -268,7 +268,7 @@ TEST_F(FileCopiesTest, AnUploadIsCutWhenItStallsTheNodesWrites) {
   Fill(s_, Integers("m#!~#v", 0, 2000));
   d_.is_locked = true;
   const UploadReport cut = Upload();
-  EXPECT_EQ(cut.outcome, Outcome::kRetry);
+  EXPECT_EQ(cut.outcome, Outcome::kCut);
   EXPECT_THAT(cut.reason, HasSubstr("stopped accepting writes"));
 }
 

@@ -163,7 +163,10 @@ class IndexCheck {
   }
 
   Attempt<std::uint64_t> CountIndexed() {
-    const auto count = operation_.client.CountIndexedSeries(reader_.node(), operation_.shard.id);
+    const ShardId shard = operation_.shard.id;
+    const auto statistics = operation_.shared.witness.nodes().LastStatistics(reader_.node()).value;
+    const auto count = operation_.client.CountIndexedSeries(
+        reader_.node(), shard, statistics ? statistics->SeriesOf(shard) : 0);
     if (!count) return ReadFailure(count.error(), Side::kSource);
     return *count;
   }

@@ -68,8 +68,8 @@ enum class Outcome : std::uint8_t {
   /// The copies give a field different types. All other values were compared and written, and the
   /// counts leave out the values of that field.
   kTypeConflict,
-  /// A node was unreachable or stalled, a stream was cut, or an upload was cut to let the
-  /// destination's writes continue. Repeating is safe.
+  kCut,  ///< Upload: the guard cut it, to let the destination's writes continue.
+  /// A node was unreachable or stalled, or a stream was cut. Repeating is safe.
   kRetry,
   /// Needs an operator: a damaged file, a copy of another shard, or a value that cannot be sent.
   kRefused,

@@ -86,7 +86,8 @@ void StepReplay::UploadFromBestDonor() {
     if (PLANTED(EmptiedCopyDonates)) best = ranked->best;
   }
   const ShardObservation* unread = nullptr;
-  const bool omits = Waited(WaitCause::kTombstones) >= LongGrace(move_grace_);
+  const bool omits =
+      Waited(WaitCause::kTombstones) >= LongGrace(move_grace_) + CompactionTime(task_.bytes);
   for (const NodeId donor : DonorsWithFirst(best)) {
     const ShardObservation* upload =
         Ask({.kind = Kind::kUpload, .node = donor, .target = target, .omits_tombstoned = omits},

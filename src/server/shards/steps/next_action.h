@@ -130,6 +130,7 @@ struct ShardObservation {
     kOutOfWindow,   ///< kWindow: a deletion now could hide series.
     kChanged,       ///< kRemove: the copy or the owners have changed since the proof.
     kTombstones,    ///< kUpload: the source has deletes that it has yet to compact.
+    kCut,           ///< kUpload: it was cut, because it stalled the writes on `target`.
     kNeedsUpload,   ///< kMerge: `target` lacks too much for a merge, and needs an upload.
     kTypeConflict,  ///< kMerge: the copies give a field different types. The rest was merged.
     kNodeDown,      ///< kUpload, kMerge: `node` does not respond.
@@ -151,7 +152,7 @@ struct ShardObservation {
 };
 
 /// Why a task waits. Each cause has its own bound.
-enum class WaitCause : std::uint8_t { kNone, kNode, kTombstones, kWindow, kDisk };
+enum class WaitCause : std::uint8_t { kNone, kNode, kTombstones, kWindow, kDisk, kCut };
 
 /// What the leader has done in a task's current step. Losing it only repeats the step.
 struct StepMemory {
@@ -159,7 +160,8 @@ struct StepMemory {
   /// The number of values that this step has merged. ShardTask::missing_values does not include
   /// them yet.
   std::uint64_t written = 0;
-  unsigned rounds = 0;  ///< Restarts of the step that no failure caused.
+  unsigned rounds = 0;       ///< Restarts of the step that no failure caused.
+  unsigned cut_uploads = 0;  ///< Those that ended with kCut.
   /// The time spent on failed attempts and the pauses after them.
   std::map<WaitCause, Duration> waited{};
   /// The destination holds a finished upload in which no comparison has found a fault.
@@ -210,6 +212,8 @@ using TaskAction = std::variant<ShardOperation, model::AdvanceTask, model::Refil
 [[nodiscard]] constexpr Duration LongGrace(Duration move_grace) { return move_grace * 10; }
 /// How long a task retries before it gives up on a node. It outlasts a restart.
 [[nodiscard]] Duration NodePatience(Duration move_grace);
+/// How much longer a task waits for a node to compact a shard of this size.
+[[nodiscard]] Duration CompactionTime(std::uint64_t bytes);
 /// Replaces NodePatience for sweeps, comparisons and cancelled tasks, which are optional work.
 inline constexpr std::chrono::seconds kBriefPatience{5};
 

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "datanode/upload.h"
 #include "model/conditions/disks.h"
 #include "model/jobs/copy_records.h"
 #include "model/jobs/move_tasks.h"
@@ -26,11 +27,18 @@ constexpr std::chrono::seconds kFlushPatience{10};
 constexpr int kTombstonePatience = 3;
 /// In units of NodePatience. The start of a shard group blocks deletions for up to two units.
 constexpr int kWindowPatience = 6;
+/// A node's compactions share 48 MB a second by default (`compact-throughput`).
+constexpr std::uint64_t kCompactedBytesPerSecondMin = 10'000'000;
+constexpr std::uint64_t kCompactionSecondsMax = 86'400;
 
 }  // namespace
 
 Duration NodePatience(Duration move_grace) {
   return std::max<Duration>(LongGrace(move_grace), kNodePatienceMin);
+}
+
+Duration CompactionTime(std::uint64_t bytes) {
+  return std::chrono::seconds(std::min(bytes / kCompactedBytesPerSecondMin, kCompactionSecondsMax));
 }
 
 TaskAction NextAction(const TaskInCluster& at, const StepMemory& memory, Duration move_grace,
@@ -50,6 +58,7 @@ void StepMemory::Add(ShardObservation observation) {
   if (operation.purpose == Purpose::kMergeOrUpload && last.code == kNeedsUpload)
     fuller = operation.node;
   if (operation.kind == Kind::kUpload) {
+    if (last.code == kCut) ++cut_uploads;
     has_upload = last.code == kOk;
     if (has_upload) donor = operation.node;
   } else if (operation.kind == Kind::kMerge && last.code != kFailed && last.code != kNodeDown) {
@@ -236,6 +245,12 @@ void StepReplay::OnFailure(const ShardObservation& seen) {
       return GiveUp(TaskResult::kRefused, seen.reason);
     case Code::kExhausted:
       return GiveUp(TaskResult::kNodeFailed, seen.reason);
+    case Code::kCut:
+      return WaitOrGiveUp(WaitCause::kCut,
+                          seen.reason + " (attempt " + std::to_string(memory_.cut_uploads) +
+                              " of " + std::to_string(datanode::kCutUploadsMax) +
+                              "), as it does when it creates or deletes a shard",
+                          TaskResult::kNodeFailed);
     case Code::kOutOfWindow:
       return WaitOrGiveUp(WaitCause::kWindow, seen.reason, TaskResult::kNodeFailed);
     case Code::kTombstones:
@@ -293,10 +308,17 @@ Duration StepReplay::Waited(WaitCause cause) const {
 
 bool StepReplay::IsOverdue(WaitCause cause) const {
   if (IsOptional()) return Waited(cause) >= kBriefPatience;
-  const int units = cause == WaitCause::kWindow       ? kWindowPatience
-                    : cause == WaitCause::kTombstones ? kTombstonePatience
-                                                      : 1;
-  return Waited(cause) >= NodePatience(move_grace_) * units;
+  const Duration unit = NodePatience(move_grace_);
+  switch (cause) {
+    case WaitCause::kCut:
+      return memory_.cut_uploads >= datanode::kCutUploadsMax;
+    case WaitCause::kWindow:
+      return Waited(cause) >= unit * kWindowPatience;
+    case WaitCause::kTombstones:
+      return Waited(cause) >= (unit + CompactionTime(task_.bytes)) * kTombstonePatience;
+    default:
+      return Waited(cause) >= unit;
+  }
 }
 
 bool StepReplay::IsOptional() const {
