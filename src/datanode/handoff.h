@@ -88,6 +88,7 @@ struct ShardCounters {
   /// Since the copy was last opened, including the entries that it then read from its log.
   std::uint64_t cache_writes = 0;
   std::uint64_t log_bytes = 0;
+  std::string database{};
 };
 
 /// The counters start when the node starts, or leaves a cluster.
@@ -107,6 +108,7 @@ struct NodeStatistics {
   std::map<std::string, std::uint64_t> database_series{};  ///< With `_internal`.
   /// Of the HTTP port. It is also set if the node hides its statistics.
   std::optional<WallTime> certificate_expiry{};
+  std::uint64_t failed_runs = 0;  ///< Of continuous queries.
 
   [[nodiscard]] bool is_listed() const { return handoff.state == HandoffQueues::State::kListed; }
   /// Null if the node has no such copy.

@@ -61,7 +61,8 @@ void ReadShardCounters(std::string_view name, const Statistic& entry, ShardCount
     shard.points = entry.Value("writePointsOk");
     shard.indexed_series = entry.Value("seriesCreate");
     shard.is_index_shared = entry.Tag("indexType") == "inmem";
-    shard.is_internal = IsOwnDatabase(entry.Tag("database"));
+    shard.database = entry.Tag("database");
+    shard.is_internal = IsOwnDatabase(shard.database);
   } else if (name == "tsm1_wal") {
     shard.log_errors = entry.Value("writeErr");
     shard.log_writes = entry.Value("writeOk");
@@ -97,6 +98,8 @@ void ReadNodeCounters(std::string_view name, std::string_view text, NodeStatisti
     out->write_errors += entry.Value("writeShardFail");
   } else if (name == "hh") {
     out->handoff_writes += Statistic(text).Value("writeShardReq");
+  } else if (name == "cq") {
+    out->failed_runs += Statistic(text).Value("queryFail");
   } else if (name == "queryExecutor") {
     const Statistic entry(text);
     out->queries += entry.Value("queriesFinished");
