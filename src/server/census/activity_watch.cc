@@ -40,8 +40,8 @@ std::map<ShardId, std::uint64_t> PointsStoredBetween(const datanode::NodeStatist
 
 }  // namespace
 
-void ActivityWatch::WatchedNode::Count(const CallTiming& timing, NodeActivity* next,
-                                       SuspectShards* missed) {
+void ActivityWatch::WatchedNode::Count(const model::Cluster& cluster, const CallTiming& timing,
+                                       NodeActivity* next, SuspectShards* missed) {
   const datanode::NodeStatistics none;
   const datanode::NodeStatistics& now = next->statistics;
   const bool has_restarted = activity && timing.has_new_counters;
@@ -52,7 +52,7 @@ void ActivityWatch::WatchedNode::Count(const CallTiming& timing, NodeActivity* n
   const datanode::NodeStatistics& before =
       has_baseline && !has_restarted ? activity->statistics : none;
   const Duration span = has_baseline ? timing.asked_at - activity->asked_at : Duration::zero();
-  const std::uint64_t failed = writes.Observe(before, now, span, timing.asked_at);
+  const std::uint64_t failed = writes.Observe(cluster, before, now, span, timing.asked_at);
   next->write_fault = writes.fault();
   next->is_suspect = writes.is_suspect();
   if (const std::optional<WriteFault>& fault = next->write_fault) {
@@ -127,7 +127,7 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
     for (const ShardId shard : HotShardsOf(report, node)) missed.Add(shard, timing.received);
   }
   missed_.ObserveSender(report, node, watched.activity.get(), next, has_restarted);
-  watched.Count(timing, &next, &missed);
+  watched.Count(*report.cluster, timing, &next, &missed);
   for (const auto& [target, shard] : watched.queues.Observe(report, &next)) {
     // A drop that an earlier leader has noted may have been meant for any owner.
     const model::ShardNote* note = model::ObservationsOf(*report.cluster).notes.Find(shard);

@@ -61,7 +61,8 @@ class ActivityWatch {
     QueueWatch queues;
     std::deque<Totals> totals;  ///< One entry for each recent response, oldest first.
 
-    void Count(const CallTiming& timing, NodeActivity* next, SuspectShards* missed);
+    void Count(const model::Cluster& cluster, const CallTiming& timing, NodeActivity* next,
+               SuspectShards* missed);
     [[nodiscard]] std::optional<WorkloadRates> Rates() const;
     [[nodiscard]] std::map<ShardId, double> ShardRates() const;
   };

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "model/lookups.h"
+
 namespace almanac::server {
 namespace {
 
@@ -17,10 +19,17 @@ std::uint64_t ExcessOver(std::uint64_t whole, std::uint64_t part) {
   return whole - std::min(whole, part);
 }
 
+bool IsDroppedShard(const model::Cluster& cluster, ShardId id) {
+  if (id == ShardId() || id > cluster.public_state().max_shard_id) return false;
+  const model::ShardView shard = model::FindShard(cluster, id);
+  return !shard || !shard.is_live;
+}
+
 }  // namespace
 
 std::map<WriteWatch::StreakKey, WriteWatch::Evidence> WriteWatch::Compare(
-    const datanode::NodeStatistics& before, const datanode::NodeStatistics& statistics) {
+    const model::Cluster& cluster, const datanode::NodeStatistics& before,
+    const datanode::NodeStatistics& statistics) {
   using enum WriteFailure;
   using datanode::NodeStatistics;
   using datanode::ShardCounters;
@@ -38,6 +47,7 @@ std::map<WriteWatch::StreakKey, WriteWatch::Evidence> WriteWatch::Compare(
     if (requests == 0 && rise(&ShardCounters::log_errors) == 0) continue;
     is_shard_reached = is_shard_reached || !shard.is_internal;
     (shard.is_internal ? internal_points : user_points) += rise(&ShardCounters::points);
+    if (IsDroppedShard(cluster, id)) continue;
     const std::uint64_t stored = rise(&ShardCounters::stored);
     const bool has_stored = stored > 0;
     found[{kLog, id}] = {rise(&ShardCounters::log_errors), has_stored, true};
@@ -52,7 +62,12 @@ std::map<WriteWatch::StreakKey, WriteWatch::Evidence> WriteWatch::Compare(
   const std::uint64_t errors = rise(&NodeStatistics::write_errors);
   const std::uint64_t unstored =
       ExcessOver(rise(&NodeStatistics::points_offered), internal_points + user_points);
-  const bool is_turned_away = !is_shard_reached && unstored > 0;
+  // A dropped copy takes its counters with it, so its points look as if they had reached no shard.
+  const auto is_gone = [&](const auto& entry) {
+    return statistics.Find(entry.first) == nullptr && IsDroppedShard(cluster, entry.first);
+  };
+  const bool is_turned_away =
+      !is_shard_reached && unstored > 0 && std::ranges::none_of(before.shards, is_gone);
   const bool lacks_handoff =
       statistics.handoff_writes == 0 && rise(&NodeStatistics::points_undelivered) > 0;
   found[{kNoShard, ShardId()}] = {is_turned_away ? errors : 0, is_shard_reached, false,
@@ -63,10 +78,11 @@ std::map<WriteWatch::StreakKey, WriteWatch::Evidence> WriteWatch::Compare(
   return found;
 }
 
-std::uint64_t WriteWatch::Observe(const datanode::NodeStatistics& before,
+std::uint64_t WriteWatch::Observe(const model::Cluster& cluster,
+                                  const datanode::NodeStatistics& before,
                                   const datanode::NodeStatistics& statistics, Duration span,
                                   Instant now) {
-  const std::map<StreakKey, Evidence> found = Compare(before, statistics);
+  const std::map<StreakKey, Evidence> found = Compare(cluster, before, statistics);
   std::uint64_t failures = 0;
   const bool has_mostly_failed =
       std::ranges::any_of(found, [](const auto& entry) { return entry.second.has_mostly_failed; });
@@ -89,6 +105,7 @@ std::uint64_t WriteWatch::Observe(const datanode::NodeStatistics& before,
   }
   std::erase_if(streaks_, [&](const auto& entry) {
     const auto& [key, streak] = entry;
+    if (IsDroppedShard(cluster, key.second)) return true;
     const auto evidence = found.find(key);
     if (evidence != found.end() && evidence->second.failures > 0) return false;
     const Duration quiet = now - streak.failed_at;

@@ -12,6 +12,7 @@
 #include <optional>
 #include <utility>
 
+#include "model/cluster.h"
 #include "server/census/activity.h"
 
 namespace almanac::server {
@@ -25,8 +26,9 @@ namespace almanac::server {
 class WriteWatch {
  public:
   /// `before` was taken `span` earlier; for a first response it is empty, and `span` is zero.
-  /// Returns the number of failed writes between the two.
-  std::uint64_t Observe(const datanode::NodeStatistics& before,
+  /// Returns the number of failed writes between the two. Writes to shards that `cluster` has
+  /// dropped do not count.
+  std::uint64_t Observe(const model::Cluster& cluster, const datanode::NodeStatistics& before,
                         const datanode::NodeStatistics& statistics, Duration span, Instant now);
 
   [[nodiscard]] std::optional<WriteFault> fault() const;
@@ -55,7 +57,8 @@ class WriteWatch {
   bool had_mostly_failed_ = false;
 
   [[nodiscard]] static std::map<StreakKey, Evidence> Compare(
-      const datanode::NodeStatistics& before, const datanode::NodeStatistics& statistics);
+      const model::Cluster& cluster, const datanode::NodeStatistics& before,
+      const datanode::NodeStatistics& statistics);
 };
 
 }  // namespace almanac::server
