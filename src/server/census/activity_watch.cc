@@ -101,12 +101,26 @@ std::map<ShardId, double> ActivityWatch::WatchedNode::ShardRates() const {
   return rates;
 }
 
+void ActivityWatch::ForgetEarlierTerm(const CensusReport& report) {
+  if (std::exchange(leads_since_, report.leads_since) == report.leads_since) return;
+  for (auto& [id, watched] : nodes_) {
+    // A hang is no reading, and may still end in a restart that loses writes.
+    watched.hung_at = std::exchange(watched, WatchedNode()).hung_at;
+  }
+}
+
 void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
                             const CallTiming& timing, const CensusReport& report) {
+  ForgetEarlierTerm(report);
   WatchedNode& watched = nodes_[node];
   watched.problem = statistics.handoff.reason;
   watched.is_hidden = statistics.handoff.state == datanode::HandoffQueues::State::kHidden;
   watched.is_too_large = statistics.handoff.is_too_large;
+  // Only periodic reads would show that a certificate has been renewed. Once it has expired, the
+  // handshake fails, so the last known expiry must stay.
+  if (is_periodic_ && (statistics.is_listed() || statistics.certificate_expiry)) {
+    watched.certificate_expiry = statistics.certificate_expiry;
+  }
   if (!statistics.is_listed()) return;
   NodeActivity next{timing.asked_at, std::move(statistics)};
   next.clock_offset = ClockOffsetOf(next.statistics, timing);
@@ -157,6 +171,7 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
 }
 
 void ActivityWatch::Fill(CensusReport* report) {
+  ForgetEarlierTerm(*report);
   std::erase_if(nodes_, [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
   for (DataNodeReport& node : report->nodes) {
     WatchedNode& watched = nodes_[node.node.id];
@@ -165,6 +180,10 @@ void ActivityWatch::Fill(CensusReport* report) {
     node.activity_problem = watched.problem;
     node.hides_statistics = watched.is_hidden;
     node.has_too_many_statistics = watched.is_too_large;
+    if (const std::optional<WallTime> http = watched.certificate_expiry) {
+      node.certificate_expiry =
+          WallTime{std::min(http->unix_nanos, node.certificate_expiry.value_or(*http).unix_nanos)};
+    }
   }
   missed_.Fill(report);
   report->dropped_handoff = dropped_.Update(*report->cluster);

@@ -29,9 +29,12 @@ struct CallTiming {
   bool has_new_counters = false;  ///< As PresenceTracker::NoteStatistics() has returned.
 };
 
-/// Thread-compatible.
+/// A report gets only readings of the present term of leadership. Thread-compatible.
 class ActivityWatch {
  public:
+  ActivityWatch() = default;
+  explicit ActivityWatch(bool is_periodic) : is_periodic_(is_periodic) {}
+
   /// Processes the result of one request for the node's statistics. `report` says which nodes are
   /// down.
   void Observe(NodeId node, datanode::NodeStatistics statistics, const CallTiming& timing,
@@ -56,6 +59,7 @@ class ActivityWatch {
     std::string problem;
     bool is_hidden = false;
     bool is_too_large = false;
+    std::optional<WallTime> certificate_expiry;  ///< Of its HTTP port.
     std::optional<Instant> hung_at;  ///< When it was last seen hung, if after its last response.
     WriteWatch writes;
     QueueWatch queues;
@@ -67,6 +71,10 @@ class ActivityWatch {
     [[nodiscard]] std::map<ShardId, double> ShardRates() const;
   };
 
+  void ForgetEarlierTerm(const CensusReport& report);
+
+  bool is_periodic_ = true;  ///< The leader reads the statistics periodically.
+  Instant leads_since_{};
   std::map<NodeId, WatchedNode> nodes_;
   MissedWrites missed_;
   SuspectShards dropped_;

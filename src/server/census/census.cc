@@ -301,12 +301,6 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
   out.incarnation = contact.tracker.link();
   out.gateway_start = contact.tracker.gateway_start();
   out.certificate_expiry = env_.nodes.CertificateExpiry(node.tcp_address);
-  // Only periodic reads would show that the certificate has been renewed.
-  if (!leads_since_ || !env_.watches_activity) contact.http_certificate_expiry.reset();
-  if (const std::optional<WallTime> http = contact.http_certificate_expiry) {
-    out.certificate_expiry =
-        WallTime{std::min(http->unix_nanos, out.certificate_expiry.value_or(*http).unix_nanos)};
-  }
   out.last_contact = contact.last_contact;
   out.down_since = contact.down_since;
   out.uploaded_at = contact.uploaded_at;

@@ -148,7 +148,6 @@ class Census {
     std::optional<WallTime> last_contact;
     std::optional<Instant> down_since;
     std::optional<Instant> uploaded_at;
-    std::optional<WallTime> http_certificate_expiry;
     std::shared_ptr<const ShardListing> listing;
     /// Statistics that no report has taken yet.
     std::vector<std::pair<datanode::NodeStatistics, CallTiming>> responses;
@@ -219,7 +218,7 @@ class Census {
   WaitableMutex publishing_;  ///< Guards the next four. Never held while waiting for a node.
   Digest contacts_digest_{};  ///< Of the metadata that `contacts_` were made from.
   std::optional<Instant> leads_since_;
-  ActivityWatch watch_;
+  ActivityWatch watch_{env_.watches_activity};
   CatchUpWatch catch_up_;
   std::atomic<Duration> tally_took_{};
 

@@ -323,10 +323,6 @@ void Census::Read(const ContactPtr& contact, Instant not_before) {
   // its HTTP port is unreachable.
   if (is_unreadable && !contact->is_unreadable) contact->needs_listing = true;
   contact->is_unreadable = is_unreadable;
-  // Once a certificate has expired, the handshake fails, so the last known expiry must stay.
-  if (statistics.is_listed() || statistics.certificate_expiry) {
-    contact->http_certificate_expiry = statistics.certificate_expiry;
-  }
   const std::optional<Instant> returned_at = contact->presence().returned_at;
   timing.has_new_counters = contact->tracker.NoteStatistics(timing.asked_at, statistics);
   if (contact->presence().returned_at != returned_at) contact->needs_listing = true;
