@@ -40,6 +40,8 @@ constexpr seconds kFirstCheckMax{9};
 constexpr seconds kBusyAfter{2};
 /// A node busy for this long is hung. With kListingLife, a deadlock is reported within a minute.
 constexpr seconds kHungAfter{20};
+/// A gateway asks every wire::kReadVerdictHold, and needs a few seconds for each dead server.
+constexpr seconds kGatewaySilenceMax{30};
 /// How long a listing is reused, because ListShards makes a node examine every shard's files.
 constexpr seconds kListingLife{30};
 constexpr seconds kListingLifeWithFaults{10};
@@ -191,7 +193,9 @@ Certainty Census::AbsenceSince(const DataNodeReport& node) const {
 
 void Census::NoteGatewayRequest(NodeId id, std::uint64_t start) {
   const std::lock_guard lock(mutex_);
-  if (contacts_.contains(id)) contacts_[id]->tracker.NoteGatewayRequest(env_.clock.Now(), start);
+  if (!contacts_.contains(id)) return;
+  contacts_[id]->tracker.NoteGatewayRequest(env_.clock.Now(), start);
+  contacts_[id]->gateway_silent_since.reset();
 }
 
 void Census::Meet(NodeId id) {
@@ -300,6 +304,13 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
   if (out.is_unresolved) out.problem = "DNS gives no answer for its name";
   out.incarnation = contact.tracker.link();
   out.gateway_start = contact.tracker.gateway_start();
+  if (leads_since_ && out.gateway_start && out.state != DataNodeState::kDown) {
+    const Instant since = contact.gateway_silent_since.value_or(now);
+    contact.gateway_silent_since = since;
+    out.is_gateway_silent = now - since >= kGatewaySilenceMax;
+  } else {
+    contact.gateway_silent_since.reset();
+  }
   out.certificate_expiry = env_.nodes.CertificateExpiry(node.tcp_address);
   out.last_contact = contact.last_contact;
   out.down_since = contact.down_since;

@@ -148,6 +148,8 @@ class Census {
     std::optional<WallTime> last_contact;
     std::optional<Instant> down_since;
     std::optional<Instant> uploaded_at;
+    /// Since then, this server has expected a request of the node's gateway, and has got none.
+    std::optional<Instant> gateway_silent_since;
     std::shared_ptr<const ShardListing> listing;
     /// Statistics that no report has taken yet.
     std::vector<std::pair<datanode::NodeStatistics, CallTiming>> responses;

@@ -142,6 +142,9 @@ struct DataNodeReport {
   /// By how much its clock is ahead of most hosts. Zero unless it is off by kClockErrorMax or more.
   Duration clock_error{};
   bool is_unresolved = false;  ///< A call has failed, and DNS gives no answer for its name.
+  /// On the leader: its gateway runs, but asks for no verdict, so it also serves reads that lack
+  /// points.
+  bool is_gateway_silent = false;
 
   /// Whether the last attempt to list its shards has succeeded, and no later one is overdue.
   [[nodiscard]] bool is_listed() const {
