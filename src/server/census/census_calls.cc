@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "model/conditions/disks.h"
 #include "server/announcements/secret_marks.h"
 #include "server/census/census.h"
 
@@ -307,6 +308,8 @@ void Census::Read(const ContactPtr& contact, Instant not_before) {
   const Instant earliest = contact->read_at + kBetweenReads;
   lock.unlock();
   if (const Instant now = env_.clock.Now(); earliest > now) SleepFor(env_.clock, earliest - now);
+  const auto cluster = env_.store.view()->cluster;
+  const model::NodeDisk* disk = model::DisksOf(*cluster).Find(contact->node.id);
   const auto read =
       env_.nodes.Read(address, std::max(not_before, earliest) - Duration(1), stop_.get_token());
   if (!read) return;
@@ -324,7 +327,8 @@ void Census::Read(const ContactPtr& contact, Instant not_before) {
   if (is_unreadable && !contact->is_unreadable) contact->needs_listing = true;
   contact->is_unreadable = is_unreadable;
   const std::optional<Instant> returned_at = contact->presence().returned_at;
-  timing.has_new_counters = contact->tracker.NoteStatistics(timing.asked_at, statistics);
+  timing.has_new_counters = contact->tracker.NoteStatistics(timing.asked_at, statistics,
+                                                            disk == nullptr ? 0 : disk->started);
   if (contact->presence().returned_at != returned_at) contact->needs_listing = true;
   // Do not report a failed read during an upload, which blocks it, or during an outage.
   const bool is_excused = contact->uploaded_at > timing.asked_at || returned_at > timing.asked_at ||

@@ -94,7 +94,8 @@ void PresenceTracker::NoteStartTime(Instant asked_at, const datanode::NodeStatis
   }
 }
 
-bool PresenceTracker::NoteStatistics(Instant asked_at, const datanode::NodeStatistics& statistics) {
+bool PresenceTracker::NoteStatistics(Instant asked_at, const datanode::NodeStatistics& statistics,
+                                     std::int64_t recorded_start) {
   NoteStartTime(asked_at, statistics);
   if (!has_failed_ping_) CountRestart(std::max(asked_at, presence_.start.after.value_or(asked_at)));
   if (!presence_.returned_at && presence_.start.after > member_since_) {
@@ -104,6 +105,9 @@ bool PresenceTracker::NoteStatistics(Instant asked_at, const datanode::NodeStati
   if (linked_at_ && asked_at >= *linked_at_) presence_.is_checked = true;
   if (!statistics.is_listed()) return false;
   const Counters now{StartOf(statistics), statistics.points_offered, statistics.queries};
+  if (!counters_ && recorded_start != 0 && now.started != 0 && now.started != recorded_start) {
+    presence_.restarts = std::max<std::uint64_t>(presence_.restarts, 1);
+  }
   const Counters before = std::exchange(counters_, now).value_or(now);
   return now.started != before.started || now.points < before.points ||
          now.queries < before.queries;

@@ -101,7 +101,10 @@ class PresenceTracker {
   /// Notes the start that the node's gateway has named in a request of its own.
   void NoteGatewayRequest(Instant now, std::uint64_t gateway_start);
   /// Also takes a failed reading. Returns whether the node's counters have begun anew.
-  bool NoteStatistics(Instant asked_at, const datanode::NodeStatistics& statistics);
+  /// `recorded_start` is the start time that an earlier leader has seen, or 0. It proves a restart
+  /// from before this server's own start.
+  bool NoteStatistics(Instant asked_at, const datanode::NodeStatistics& statistics,
+                      std::int64_t recorded_start = 0);
 
  private:
   struct Counters {
