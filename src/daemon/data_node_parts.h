@@ -50,7 +50,7 @@ struct DataNodeEnvironment {
   Random& random;
   /// These two are for the census.
   std::function<std::map<NodeId, Duration>()> find_wrong_clocks;
-  std::function<bool(const std::string&)> is_dns_failing;
+  server::DnsCheck is_dns_failing;
 };
 
 /// Thread-safe once made.

@@ -64,7 +64,7 @@ struct MetaNodeEnvironment {
   std::function<std::optional<std::chrono::sys_seconds>()> certificate_expiry = [] {
     return std::optional<std::chrono::sys_seconds>();
   };
-  std::function<bool(const std::string&)> is_dns_failing = nullptr;  ///< For the census. Optional.
+  server::DnsCheck is_dns_failing = nullptr;  ///< For the census. Optional.
 };
 
 /// Thread-safe. Stopped before it is destroyed, and its pools after that.

@@ -204,7 +204,7 @@ Status MetaServer::Parts::Compose(bool single_server, std::string version) {
                    .probe = Probe,
                    .look_up = AddressesOf,
                    .certificate_expiry = [this] { return CertificateExpiry(); },
-                   .is_dns_failing = IsDnsFailing,
+                   .is_dns_failing = std::bind_front(IsDnsFailing, config.AdvertisedRaftAddress()),
                });
   const Status loaded = node->Load();
   is_composed.store(true, std::memory_order_release);

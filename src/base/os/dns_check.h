@@ -7,10 +7,16 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 namespace almanac {
 
 /// Whether the lookup of the host in HOST:PORT fails temporarily, or takes more than a second.
-[[nodiscard]] bool IsDnsFailing(const std::string& address);
+///
+/// systemd-resolved reports an unknown name without a dot as a temporary failure. Such a name
+/// therefore counts as unknown if a name in `others` resolves within the same second. The names of
+/// this host, such as that in `own_address`, prove nothing, because they need no name server.
+[[nodiscard]] bool IsDnsFailing(const std::string& own_address, const std::string& address,
+                                const std::vector<std::string>& others);
 
 }  // namespace almanac

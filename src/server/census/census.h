@@ -44,6 +44,10 @@ enum class CensusRole : std::uint8_t {
 /// after its last read has ended (datanode::NodeObserver::PauseBefore).
 enum class Urgency : std::uint8_t { kSparing, kAtOnce };
 
+/// As IsDnsFailing() in base/os/dns_check.h. Blocks for a second at most.
+using DnsCheck =
+    std::function<bool(const std::string& address, const std::vector<std::string>& others)>;
+
 /// The referenced objects must outlive the census. The functions with a default may be empty.
 struct CensusEnvironment {
   store::Store& store;
@@ -64,8 +68,7 @@ struct CensusEnvironment {
   bool watches_activity = false;  ///< The leader reads the statistics periodically.
   /// Returns each DataNodeReport::clock_error that is not zero. Blocks for a few seconds at most.
   std::function<std::map<NodeId, Duration>()> find_wrong_clocks = nullptr;
-  /// Whether DNS gives no answer for the host of this address. Blocks for a second at most.
-  std::function<bool(const std::string&)> is_dns_failing = nullptr;
+  DnsCheck is_dns_failing = nullptr;
 };
 
 /// Thread-safe. Any user can register any address, so background rounds contact only nodes that

@@ -92,7 +92,16 @@ bool Census::IsKnown(const model::Node& node) const {
 }
 
 bool Census::IsDnsFailing(const Contact& contact) const {
-  return env_.is_dns_failing && !is_stopped_ && env_.is_dns_failing(contact.node.tcp_address);
+  if (!env_.is_dns_failing || is_stopped_) return false;
+  std::vector<std::string> others;
+  // A node that still announces itself is running, whatever other names show.
+  if (env_.announcements.IsSilent(contact.node.tcp_address)) {
+    const auto cluster = env_.store.view()->cluster;
+    const model::PublicState& state = cluster->public_state();
+    for (const model::Node& node : state.data_nodes->nodes) others.push_back(node.tcp_address);
+    for (const model::Node& node : state.meta_nodes->nodes) others.push_back(node.tcp_address);
+  }
+  return env_.is_dns_failing(contact.node.tcp_address, others);
 }
 
 void Census::CompareClocks() {
