@@ -49,8 +49,7 @@ void CatchUpWatch::TrackCatchUp(const CensusReport& report, Return& watched, Dat
   // The node's own statistics are awaited too: they show whether it has created a lost copy again.
   for (const DataNodeReport& sender : report.nodes) {
     const NodeActivity* activity = sender.activity.get();
-    // A queue that this server read in an earlier term may have been delivered long ago.
-    if (activity == nullptr || activity->asked_at < std::max(watched.at, report.leads_since)) {
+    if (activity == nullptr || activity->asked_at < watched.at) {
       // Do not wait for a sender whose queues cannot be read; the status reports it separately.
       if (sender.state == DataNodeState::kDown || sender.is_hung ||
           !sender.activity_problem.empty()) {

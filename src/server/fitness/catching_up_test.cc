@@ -39,6 +39,7 @@ class CatchingUp : public ::testing::Test {
     static_cast<void>(queues_.Observe(report, &watched));
     activity.untried = watched.untried;
     report.nodes[0].activity = std::make_shared<const NodeActivity>(activity);
+    if (read_at < leads_since_) report.nodes[0].activity = nullptr;  // As ActivityWatch does.
     if (has_new_node_) report.nodes.emplace_back().node.id = NodeId(3);
     report.leads_since = leads_since_;
     watch_.Fill(&report);

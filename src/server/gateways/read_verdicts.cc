@@ -65,7 +65,7 @@ bool IsCatchUpUnknown(const CensusReport& report, const DataNodeReport& node) {
   return has_just_returned && node.state != DataNodeState::kDown &&
          std::ranges::any_of(report.nodes, [&](const DataNodeReport& sender) {
            return sender.state == DataNodeState::kUp && sender.activity_problem.empty() &&
-                  (!sender.activity || sender.activity->asked_at < report.leads_since);
+                  !sender.activity;
          });
 }
 
