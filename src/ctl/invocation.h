@@ -149,6 +149,8 @@ struct Refusal {
   bool is_wrong_port = false;
   /// The tool's token has expired by the clock of `node`, and `message` says so.
   bool is_clock_ahead = false;
+  /// The response has no error in JSON. With status 404, the server lacks the route.
+  bool is_unexplained = false;
 
   /// Whether the change may have been made.
   [[nodiscard]] bool is_outcome_unknown() const {

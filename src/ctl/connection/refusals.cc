@@ -87,6 +87,7 @@ std::optional<Refusal> RefusalOf(const Destination& to, const Question& question
     refusal.is_wrong_port = true;
     return refusal;
   }
+  refusal.is_unexplained = true;
   refusal.message = "unexpected response to " + path + " from " + to.address + ": " +
                     std::to_string(status) + " " + http::StatusText(status) +
                     QuotedStart(response.body);

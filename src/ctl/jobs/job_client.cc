@@ -27,7 +27,7 @@ JsonReply ReplyOf(const Invocation& invocation, const Answer& answer) {
   if (!answer) {
     const Refusal& refusal = answer.error();
     if (refusal.status == 400 || refusal.status == 409 ||
-        (refusal.status == 404 && refusal.message.find("page not found") == std::string::npos)) {
+        (refusal.status == 404 && !refusal.is_unexplained)) {
       return NewError(ExplainedError(refusal));
     }
     std::string next;
