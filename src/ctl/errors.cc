@@ -72,6 +72,12 @@ std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
   if (refusal.kind == http::ErrorKind::kStarting) {
     return "retry with a longer -timeout, or read the log of " + refusal.node;
   }
+  // A server accepts a right cluster token, whether or not an admin user exists.
+  if (invocation.auth() == AuthType::kJwt && invocation.flags().user.empty() &&
+      (refusal.status == 401 || refusal.kind == http::ErrorKind::kNoAdminUser)) {
+    return "the secret is wrong; use the internal-shared-secret from the configuration of " +
+           refusal.node;
+  }
   switch (refusal.status) {
     case 0:
       if (std::string step = TlsStep(invocation, refusal); !step.empty()) return step;

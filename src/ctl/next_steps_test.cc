@@ -114,6 +114,18 @@ TEST_F(CtlNextStep, LeadsToTheFirstAdminUser) {
       << next;
 }
 
+TEST_F(CtlNextStep, SaysThatARefusedSecretIsWrong) {
+  const std::vector<std::string> line = {"-bind",   node_.address(), "-auth-type", "jwt",
+                                         "-secret", "typo",          "show"};
+  const std::string wrong =
+      "the secret is wrong; use the internal-shared-secret from the configuration of " +
+      node_.address() + "\n";
+  Refuse("/show-cluster", 400, "must create admin user first");
+  EXPECT_EQ(NextOf(Call("influxd-ctl", line)), wrong);
+  Refuse("/show-cluster", 401, "signature is invalid");
+  EXPECT_EQ(NextOf(CallAsPerson("influxd-ctl", line)), wrong);
+}
+
 TEST_F(CtlNextStep, SaysWhichPortANodeIsAddedBy) {
   testing::AnsweringNode target;
   const auto add = [&](const std::string& command, const std::string& address) {
