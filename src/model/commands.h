@@ -19,6 +19,7 @@
 #include "model/access/access_commands.h"
 #include "model/backups/restore_commands.h"
 #include "model/conditions/disks.h"
+#include "model/conditions/doubt_commands.h"
 #include "model/conditions/maintenance.h"
 #include "model/conditions/observation_commands.h"
 #include "model/feature_level.h"
@@ -409,7 +410,7 @@ using CommandVariant = std::variant<
     BeginRestore, HoldRestore, FinishRestore, AbortRestore, RecordBackup, RecordVerdicts, NoteNode,
     NoteLeader, NoteShards, GiveUpShards, RecordMerge, SetPlacementRule, SetHomes, RestorePlacement,
     SetMaintenance, RecordDisk, SettleCopies, HoldTask, MoveDatabase, PassLease, GrantQueries,
-    ForgetRunner, NoteFiles, NoteProcess>;
+    ForgetRunner, NoteFiles, NoteProcess, NoteCopies>;
 
 /// Any command. Copies and moves are defined in commands.cc: the standard library instantiates
 /// thousands of functions for those of so large a variant, in each file that uses them.

@@ -87,6 +87,8 @@ class StateBuilder {
         return TakeShardVerdict(field.bytes);
       case RecordKind::kShardNote:
         return TakeShardNote(field.bytes);
+      case RecordKind::kCopyState:
+        return TakeCopyState(field.bytes);
       case RecordKind::kLease:
         return TakeLease(field.bytes);
       case RecordKind::kRemovalJob:
@@ -281,6 +283,14 @@ class StateBuilder {
     model::ShardNote note;
     if (Status status = Decode(bytes, &note); !status) return status;
     observations_->notes.Set(note.shard, note);
+    return {};
+  }
+
+  [[nodiscard]] Status TakeCopyState(std::string_view bytes) {
+    if (!observations_) return Damaged("state of a copy before the observations");
+    model::CopyState state;
+    if (Status status = Decode(bytes, &state); !status) return status;
+    observations_->copies.Set({state.shard, state.node}, state);
     return {};
   }
 

@@ -123,6 +123,9 @@ void WriteObservations(const model::Observations& observations, RecordWriter& wr
   observations.notes.ForEach([&](ShardId, const model::ShardNote& note) {
     writer.Write(RecordKind::kShardNote, [&](auto& out) { EncodeMessage(note, out); });
   });
+  observations.copies.ForEach([&](const auto&, const model::CopyState& state) {
+    writer.Write(RecordKind::kCopyState, [&](auto& out) { EncodeMessage(state, out); });
+  });
 }
 
 PrivateStateMessage MessageOf(const model::PrivateState& state) {

@@ -84,6 +84,7 @@ void JoinTask(Draft& draft, const ShardJob& job, ShardTask& task, const EntryCon
   }
   task.step = TaskStep::kAdmit;
   task.wait = TaskWait::kNone;
+  UpdateJoinDoubt(draft, task, entry);
 }
 
 void ReleaseTask(Draft& draft, const ShardJob& job, ShardTask& task, const EntryContext& entry) {
@@ -113,6 +114,7 @@ void UndoTask(Draft& draft, const ShardJob& job, ShardTask& task, const EntryCon
             {.shard = task.shard, .remove = task.destination, .required = {task.source}}, entry);
     task.step = has_left ? TaskStep::kWithdraw : TaskStep::kFinished;
     task.wait = TaskWait::kNone;
+    UpdateJoinDoubt(draft, task, entry);
   }
 }
 
@@ -223,6 +225,10 @@ Outcome ApplyTo(Draft& draft, const HoldTask& command, const EntryContext& entry
   task.outcome = command.outcome;
   task.detail = ClippedJobText(command.detail);
   task.missing_values = command.missing_values;
+  if (command.to == TaskWait::kReady && draft.internal.feature_level >= FeatureLevel::kDoubts) {
+    task.is_behind = command.is_behind;
+  }
+  UpdateJoinDoubt(draft, task, entry);
   job->tasks.Set(command.task, Ref<ShardTask>(std::move(task)));
   StoreJob(draft, std::move(*job), entry);
   return {};

@@ -100,6 +100,9 @@ void ReconcileDisksAfterSetData(Draft& draft, const PublicState& before,
     const auto was = keeps ? DescribeLiveShard(before, index_before, id) : std::nullopt;
     return !was || was != DescribeLiveShard(draft.state, draft.shard_index, id);
   });
+  DropCopyStates(draft, [&](const CopyState& state) {
+    return TcpAddressIn(before, state.node) != TcpAddressIn(draft.state, state.node);
+  });
   Disks disks = DisksOf(draft.internal);
   std::erase_if(disks.nodes, [&](const NodeDisk& disk) {
     return !keeps || TcpAddressIn(before, disk.node) != TcpAddressIn(draft.state, disk.node);
@@ -143,6 +146,7 @@ Outcome ApplyTo(Draft& draft, const NoteFiles& command, const EntryContext&) {
 }
 
 void DropDisk(Draft& draft, NodeId node) {
+  DropCopyStates(draft, [node](const CopyState& state) { return state.node == node; });
   Disks disks = DisksOf(draft.internal);
   std::erase_if(disks.nodes, [node](const NodeDisk& disk) { return disk.node == node; });
   StoreDisks(draft, std::move(disks));

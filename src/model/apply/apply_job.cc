@@ -288,6 +288,10 @@ Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& en
   task.detail = ClippedJobText(command.detail);
   task.missing_values = command.missing_values;
   task.differing_values = command.differing_values;
+  if (draft.internal.feature_level >= FeatureLevel::kDoubts) {
+    task.is_behind = task.is_behind || command.is_behind;
+  }
+  UpdateJoinDoubt(draft, task, entry);
   job->tasks.Set(command.task, Ref<ShardTask>(task));
   if (ActiveMoveOf(*job, task) != nullptr && !IsAwaitedByMove(task))
     UpdateMoveAfterTask(draft, *job, task, entry);

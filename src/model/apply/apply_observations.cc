@@ -101,7 +101,13 @@ Outcome ApplyTo(Draft& draft, const NoteLeader& command, const EntryContext&) {
 
 Outcome ApplyTo(Draft& draft, const NoteShards& command, const EntryContext&) {
   Observations observations = ObservationsOf(draft.internal);
-  for (const ShardId shard : command.forgotten) observations.notes.Erase(shard);
+  for (const ShardId shard : command.forgotten) {
+    observations.notes.Erase(shard);
+    while (const auto* copy = observations.copies.LowerBound(std::pair(shard, NodeId()))) {
+      if (copy->value.shard != shard) break;
+      observations.copies.Erase(std::pair(shard, copy->value.node));
+    }
+  }
   for (ShardNote note : command.notes) {
     if (note.presence < ShardPresence::kWritten || note.presence > ShardPresence::kGivenUp) {
       return Rejected("unknown presence");
@@ -120,7 +126,7 @@ Outcome ApplyTo(Draft& draft, const NoteShards& command, const EntryContext&) {
   return {};
 }
 
-Outcome ApplyTo(Draft& draft, const GiveUpShards& command, const EntryContext&) {
+Outcome ApplyTo(Draft& draft, const GiveUpShards& command, const EntryContext& entry) {
   for (const ShardId shard : command.shards) {
     const ShardNote* note = ObservationsOf(draft.internal).notes.Find(shard);
     if (note == nullptr || note->presence == ShardPresence::kWritten) {
@@ -128,6 +134,7 @@ Outcome ApplyTo(Draft& draft, const GiveUpShards& command, const EntryContext&) 
     }
   }
   GiveUpNoted(draft, command.shards);
+  for (const ShardId shard : command.shards) ResetCopyStates(draft, shard, entry);
   return {};
 }
 
@@ -146,6 +153,7 @@ void GiveUpNoted(Draft& draft, const std::vector<ShardId>& shards) {
 }
 
 void DropShardNotes(Draft& draft, const std::function<bool(ShardId)>& is_dropped) {
+  DropCopyStates(draft, [&](const CopyState& state) { return is_dropped(state.shard); });
   if (ObservationsOf(draft.internal).notes.empty()) return;
   Observations observations = ObservationsOf(draft.internal);
   observations.notes.EraseIf([&](const auto& entry) { return is_dropped(entry.value.shard); });

@@ -254,6 +254,7 @@ Outcome ApplyTo(Draft& draft, const FinishRestore& command, const EntryContext& 
   for (const RestoredDatabase& database : restore->plan->databases) {
     if (Outcome added = AddRestoredDatabase(draft, database); !added.ok()) return added;
   }
+  if (Outcome noted = NoteRestoredShards(draft, command.loaded, entry); !noted.ok()) return noted;
   draft.advances_index = true;
   return AddMissingUsers(draft, command, entry);
 }

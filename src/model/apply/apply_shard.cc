@@ -57,8 +57,9 @@ Outcome ApplyTo(Draft& draft, const DropShard& command, const EntryContext& entr
   return {};
 }
 
-Outcome ApplyTo(Draft& draft, const CopyShardOwner& command, const EntryContext&) {
+Outcome ApplyTo(Draft& draft, const CopyShardOwner& command, const EntryContext& entry) {
   DropCopyRecord(draft, command.id, command.node_id);
+  bool is_added = false;
   EditGroupOf(draft, command.id, [&](ShardGroup&, auto shard) {
     if (shard->owners.Contains(command.node_id)) return false;
     std::vector<ShardOwner> owners = shard->owners.list();
@@ -67,8 +68,10 @@ Outcome ApplyTo(Draft& draft, const CopyShardOwner& command, const EntryContext&
     });
     owners.insert(place, ShardOwner{command.node_id, {}});
     shard->owners = std::move(owners);
+    is_added = true;
     return true;
   });
+  if (is_added) ResetCopyState(draft, command.id, command.node_id, entry);
   return {};
 }
 
@@ -86,6 +89,7 @@ Outcome ApplyTo(Draft& draft, const RemoveShardOwner& command, const EntryContex
     if (is_orphan) RemoveShard(group, shard, entry);
     return was_owner || is_orphan;
   });
+  ResetCopyState(draft, command.id, command.node_id, entry);
   return {};
 }
 

@@ -93,6 +93,18 @@ void DropDisplaced(Draft& draft, const std::vector<ShardId>& shards, NodeId node
 /// Whether the copy is displaced, and may hold deleted points.
 bool IsOnOldDisk(const Draft& draft, ShardId shard, NodeId node);
 
+// apply_doubts.cc
+Outcome ApplyTo(Draft& draft, const NoteCopies& command, const EntryContext& entry);
+/// Forgets the baseline and the doubts of one copy, or those of every owner's copy.
+void ResetCopyState(Draft& draft, ShardId shard, NodeId node, const EntryContext& entry);
+void ResetCopyStates(Draft& draft, ShardId shard, const EntryContext& entry);
+void DropCopyStates(Draft& draft, const std::function<bool(const CopyState&)>& is_dropped);
+/// Records that every owner of these shards has held points.
+Outcome NoteRestoredShards(Draft& draft, const std::vector<ShardNote>& notes,
+                           const EntryContext& entry);
+/// Opens or closes DoubtCause::kJoining. Call it after a change of the task's step or wait.
+void UpdateJoinDoubt(Draft& draft, ShardTask& task, const EntryContext& entry);
+
 // apply_homes.cc
 Outcome ApplyTo(Draft& draft, const SetPlacementRule& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SetHomes& command, const EntryContext& entry);

@@ -15,6 +15,7 @@
 
 #include "base/strong_id.h"
 #include "model/access/permissions.h"
+#include "model/conditions/observation_commands.h"
 #include "model/feature_level.h"
 
 namespace almanac::model {
@@ -104,6 +105,7 @@ struct FinishRestore {
   std::vector<RestoredUser> users{};
   std::vector<Grantee> accounts{};
   std::vector<Grantee> roles{};
+  std::vector<ShardNote> loaded{};  ///< The shards that have points. From level kDoubts on.
 };
 
 /// Ends a restore without its databases. The runner has removed the copies, except on `unreached`.

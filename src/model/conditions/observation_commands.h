@@ -55,6 +55,8 @@ struct ShardVerdict {
   /// if the verdict is clean, rests on whole, witnessed streams of a shard at rest, and excuses no
   /// value. Otherwise it is empty. From level kDoubts on.
   std::vector<VerifiedCopy> copies{};
+  /// DoubtsAsOf() before the comparison began; see doubts.h. From level kDoubts on.
+  LogIndex doubts_as_of{};
 
   [[nodiscard]] bool is_clean() const {
     return incomplete.empty() && conflicts == 0 && problem.empty() && unindexed.empty();

@@ -21,6 +21,7 @@ SequenceDigest ShardVerdictTraits::Of(const ShardVerdict& verdict) {
   for (const IncompleteCopy& copy : verdict.unindexed) {
     builder.Add("unindexed").Add(copy.node.value()).Add(copy.missing);
   }
+  if (verdict.doubts_as_of != LogIndex()) builder.Add("doubts").Add(verdict.doubts_as_of.value());
   if (verdict.disks_as_of != LogIndex()) builder.Add("disks").Add(verdict.disks_as_of.value());
   for (const VerifiedCopy& copy : verdict.copies) {
     builder.Add("copy").Add(copy.node.value()).Add(copy.digest).Add(copy.bytes);
@@ -64,6 +65,9 @@ Digest StateDigest(const Observations& observations) {
   }
   // Only where there are any, so that snapshots of earlier levels keep their digest.
   if (!observations.notes.empty()) builder.Add("notes").Add(observations.notes.summary().Finish());
+  if (!observations.copies.empty()) {
+    builder.Add("copies").Add(observations.copies.summary().Finish());
+  }
   return builder.Finish();
 }
 

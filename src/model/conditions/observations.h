@@ -13,7 +13,9 @@
 #include <string_view>
 #include <vector>
 
+#include <utility>
 #include "base/digest.h"
+#include "model/conditions/doubt_commands.h"
 #include "model/conditions/observation_commands.h"
 #include "model/containers/persistent_map.h"
 #include "model/containers/sequence_digest.h"
@@ -47,12 +49,20 @@ struct ShardNoteTraits {
   static void Extend(Summary& run, const Summary& next) { run += next; }
 };
 
+struct CopyStateTraits {
+  using Summary = SequenceDigest;
+  static Summary Of(const CopyState& state);
+  static void Extend(Summary& run, const Summary& next) { run += next; }
+};
+using CopyStates = PersistentMap<std::pair<ShardId, NodeId>, CopyState, CopyStateTraits>;
+
 struct Observations {
   RaftId leader{1};                          ///< A cluster's founder leads first.
   std::vector<NotedCondition> conditions{};  ///< Sorted.
   PersistentMap<ShardId, ShardVerdict, ShardVerdictTraits> verdicts{};
   PersistentMap<ShardId, ShardNote, ShardNoteTraits> notes{};
   std::vector<NotedProcess> processes{};  ///< At most one for each node.
+  CopyStates copies{};                    ///< See doubts.h. From level kDoubts on.
 
   /// Null if the node is not in that condition.
   [[nodiscard]] const NotedCondition* Find(NodeId node, NodeCondition condition) const;

@@ -135,6 +135,7 @@ void Describe(EventScope& scope, const NoteNode& command);
 void Describe(EventScope& scope, const NoteProcess& command);
 void Describe(EventScope& scope, const NoteLeader& command);
 void Describe(EventScope& scope, const NoteShards& command);
+void Describe(EventScope& scope, const NoteCopies& command);
 void Describe(EventScope& scope, const GiveUpShards& command);
 void Describe(EventScope& scope, const RecordDisk& command);
 void Describe(EventScope& scope, const NoteFiles& command);

@@ -81,6 +81,8 @@ void Describe(EventScope& scope, const NoteShards& command) {
   for (const ShardNote& note : command.notes) DescribePresence(scope, note.shard);
 }
 
+void Describe(EventScope& scope, const NoteCopies& command) { Describe(scope, command.shards); }
+
 void Describe(EventScope& scope, const GiveUpShards& command) {
   for (const ShardId shard : command.shards) DescribePresence(scope, shard);
 }

@@ -30,6 +30,7 @@ struct HoldTask {
   std::uint64_t missing_values = 0;  ///< As in AdvanceTask.
   bool is_unknown_copy = false;      ///< As in ChangeShardOwners, for the node that will leave.
   LogIndex disks_as_of{};            ///< See evidence.h.
+  bool is_behind = false;            ///< Sets ShardTask::is_behind, if `to` is kReady.
 };
 
 /// Brings a move to its next phase: kJoined makes every destination an owner of its shard, and

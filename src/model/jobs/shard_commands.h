@@ -77,6 +77,7 @@ struct AdvanceTask {
   LogIndex disks_as_of{};  ///< See evidence.h.
   /// Every owner has each value of the copy that the task retires. From level kEvidence on.
   bool has_proof = false;
+  bool is_behind = false;  ///< Sets ShardTask::is_behind, if `to` is kAdmit or kCatchUp.
 };
 
 /// Cancels one task; the rest of its job continues.

@@ -34,6 +34,7 @@ Digest StateDigest(const ShardTask& task) {
     builder.Add(EnumNumber(task.outcome)).Add(std::uint64_t{task.is_late});
   }
   if (task.retired != RetiredCopy::kUnknown) builder.Add("retired").Add(EnumNumber(task.retired));
+  if (task.is_behind) builder.Add("behind");
   return builder.Add(task.missing_values).Add(task.differing_values).Finish();
 }
 

@@ -139,6 +139,9 @@ struct ShardTask {
   TaskResult outcome = TaskResult::kNone;
   bool is_late = false;  ///< It was appended for a shard group that began during the job.
   RetiredCopy retired = RetiredCopy::kUnknown;
+  /// Writes have outrun the merge, so the destination joins without the newest points. It ends when
+  /// the task has caught up. From level kDoubts on.
+  bool is_behind = false;
 
   friend bool operator==(const ShardTask&, const ShardTask&) = default;
 };

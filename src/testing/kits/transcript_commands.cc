@@ -8,6 +8,7 @@
 #include <sstream>
 #include <string>
 
+#include "model/conditions/doubts.h"
 #include "model/conditions/observations.h"
 #include "model/jobs/copy_records.h"
 #include "model/jobs/shard_jobs.h"
@@ -169,11 +170,13 @@ void Read(Line& l, AdvanceTask& c) {
        ParseEnum<TaskStep>(l.Text("to")),
        ParseEnum<TaskResult>(l.MaybeText("result").value_or("none"))};
   if (l.Flag("owners")) Read(l, c.owners.emplace());
+  c.is_behind = l.Flag("behind");
 }
 void Read(Line& l, HoldTask& c) {
   c = {JobId(l.Number("job")), l.Number("task"), static_cast<TaskWait>(l.Number("from")),
        static_cast<TaskWait>(l.Number("to")),
        ParseEnum<TaskResult>(l.MaybeText("outcome").value_or("none"))};
+  c.is_behind = l.Flag("behind");
 }
 void Read(Line& l, MoveDatabase& c) {
   c = {JobId(l.Number("job")), static_cast<std::uint32_t>(l.Number("move")),
@@ -261,6 +264,7 @@ void Read(Line& l, FinishRestore& c) {
   }
   for (const std::string& name : roles) c.roles.push_back({name, permissions, {}, false});
   for (const std::string& name : l.Texts("account")) c.accounts.push_back({name, {}, roles, true});
+  for (const std::string& id : l.Texts("loaded")) c.loaded.push_back({ShardId(ParseNumber(id))});
 }
 void Read(Line& l, AbortRestore& c) {
   c = {l.Number("id"), l.NumberOr("runner", 1), ReadNodes(l, "unreached")};
@@ -306,6 +310,22 @@ void Read(Line& l, NoteFiles& c) {
        {std::pair("added", &c.added), {"removed", &c.removed}, {"unloaded", &c.unloaded}}) {
     for (const std::string& id : l.Texts(key)) shards->emplace_back(ParseNumber(id));
   }
+}
+/// Changes one copy. in=INDEX is the entry that opened the doubt to close. With epoch=, the line
+/// describes a NoteFiles too.
+void Read(Line& l, NoteCopies& c) {
+  CopyChange change{ShardId(l.Number("shard")), NodeId(l.Number("node")),
+                    LogIndex(l.NumberOr("reset", 0))};
+  if (const auto held = l.MaybeNumber("held")) change.held_at = static_cast<std::int64_t>(*held);
+  const LogIndex in(l.NumberOr("in", 0));
+  for (const std::string& cause : l.Texts("open")) {
+    change.opened.push_back({ParseEnum<DoubtCause>(cause)});
+  }
+  for (const std::string& cause : l.Texts("close")) {
+    change.closed.push_back({ParseEnum<DoubtCause>(cause), in});
+  }
+  c.changes.push_back(change);
+  if (l.MaybeText("epoch")) Read(l, c.files.emplace_back());
 }
 void Read(Line& l, PassLease& c) {
   c = {NodeId(l.Number("from")), NodeId(l.Number("to")),

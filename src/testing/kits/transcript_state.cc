@@ -10,6 +10,7 @@
 
 #include "model/backups/restores.h"
 #include "model/conditions/disks.h"
+#include "model/conditions/doubts.h"
 #include "model/conditions/maintenance.h"
 #include "model/conditions/observations.h"
 #include "model/jobs/copy_records.h"
@@ -268,6 +269,15 @@ void DumpShardJobs(const Cluster& cluster, std::vector<std::string>& lines) {
   ObservationsOf(cluster).notes.ForEach([&](ShardId shard, const ShardNote& note) {
     lines.push_back(std::string(Name(note.presence)) + Shown("shard", shard.value()) +
                     Shown("bytes", note.bytes));
+  });
+  ObservationsOf(cluster).copies.ForEach([&](const auto&, const CopyState& state) {
+    std::string line = "copy-state" + Shown("shard", state.shard.value()) +
+                       Shown("node", state.node.value()) + Shown("reset", state.reset_in.value()) +
+                       " held=" + std::to_string(state.held_at);
+    for (const Doubt& doubt : state.doubts) {
+      line += " " + std::string(Name(doubt.cause)) + "=" + std::to_string(doubt.opened_in.value());
+    }
+    lines.push_back(line);
   });
   ObservationsOf(cluster).verdicts.ForEach([&](ShardId shard, const ShardVerdict& verdict) {
     std::string line = "verdict" + Shown("shard", shard.value()) + Shown("of", verdict.listings);

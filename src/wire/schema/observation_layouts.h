@@ -42,7 +42,8 @@ struct Layout<model::ShardVerdict> {
                                            Required(6, "problem", &T::problem),
                                            Repeated(7, "unindexed", &T::unindexed),
                                            Defaulted(8, "disks_as_of", &T::disks_as_of),
-                                           Repeated(9, "copies", &T::copies)};
+                                           Repeated(9, "copies", &T::copies),
+                                           Defaulted(10, "doubts_as_of", &T::doubts_as_of)};
 };
 
 template <>

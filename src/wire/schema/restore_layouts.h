@@ -11,6 +11,7 @@
 #include "model/backups/restore_commands.h"
 #include "wire/protobuf/layout.h"
 #include "wire/schema/access_layouts.h"
+#include "wire/schema/observation_layouts.h"
 
 namespace almanac::wire {
 
@@ -84,9 +85,10 @@ struct Layout<model::HoldRestore> {
 template <>
 struct Layout<model::FinishRestore> {
   using T = model::FinishRestore;
-  static constexpr auto kRows = std::tuple{
-      Required(1, "id", &T::id), Required(2, "runner", &T::runner), Repeated(3, "users", &T::users),
-      Repeated(4, "accounts", &T::accounts), Repeated(5, "roles", &T::roles)};
+  static constexpr auto kRows =
+      std::tuple{Required(1, "id", &T::id),       Required(2, "runner", &T::runner),
+                 Repeated(3, "users", &T::users), Repeated(4, "accounts", &T::accounts),
+                 Repeated(5, "roles", &T::roles), Repeated(6, "loaded", &T::loaded)};
 };
 
 template <>

@@ -58,7 +58,8 @@ struct Layout<model::ShardTask> {
                                            Defaulted(14, "wait", &T::wait),
                                            Defaulted(15, "outcome", &T::outcome),
                                            Defaulted(16, "is_late", &T::is_late),
-                                           Defaulted(17, "retired", &T::retired)};
+                                           Defaulted(17, "retired", &T::retired),
+                                           Defaulted(18, "is_behind", &T::is_behind)};
 };
 
 template <>
@@ -80,7 +81,8 @@ struct Layout<model::HoldTask> {
                                            Required(6, "detail", &T::detail),
                                            Required(7, "missing_values", &T::missing_values),
                                            Required(8, "is_unknown_copy", &T::is_unknown_copy),
-                                           Defaulted(9, "disks_as_of", &T::disks_as_of)};
+                                           Defaulted(9, "disks_as_of", &T::disks_as_of),
+                                           Defaulted(10, "is_behind", &T::is_behind)};
 };
 
 template <>
@@ -149,7 +151,8 @@ struct Layout<model::AdvanceTask> {
                                            Required(8, "differing_values", &T::differing_values),
                                            Optional(9, "owners", &T::owners),
                                            Defaulted(10, "disks_as_of", &T::disks_as_of),
-                                           Defaulted(11, "has_proof", &T::has_proof)};
+                                           Defaulted(11, "has_proof", &T::has_proof),
+                                           Defaulted(12, "is_behind", &T::is_behind)};
 };
 
 template <>

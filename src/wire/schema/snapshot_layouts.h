@@ -18,6 +18,7 @@
 #include "model/node.h"
 #include "wire/protobuf/layout.h"
 #include "wire/schema/access_layouts.h"
+#include "wire/schema/doubt_layouts.h"
 #include "wire/schema/event_layouts.h"
 #include "wire/schema/node_layouts.h"
 #include "wire/schema/observation_layouts.h"
@@ -55,6 +56,7 @@ enum class RecordKind : std::uint32_t {
   kObservations = 55,
   kShardVerdict = 56,
   kShardNote = 57,
+  kCopyState = 58,
   kDisks = 60,
   kPlacementRules = 61,
   kMaintenance = 62,
