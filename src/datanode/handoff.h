@@ -89,6 +89,7 @@ struct ShardCounters {
   std::uint64_t cache_writes = 0;
   std::uint64_t log_bytes = 0;
   std::string database{};
+  std::string policy{};
 };
 
 /// The counters start when the node starts, or leaves a cluster.

@@ -62,6 +62,7 @@ void ReadShardCounters(std::string_view name, const Statistic& entry, ShardCount
     shard.indexed_series = entry.Value("seriesCreate");
     shard.is_index_shared = entry.Tag("indexType") == "inmem";
     shard.database = entry.Tag("database");
+    shard.policy = entry.Tag("retentionPolicy");
     shard.is_internal = IsOwnDatabase(shard.database);
   } else if (name == "tsm1_wal") {
     shard.log_errors = entry.Value("writeErr");
