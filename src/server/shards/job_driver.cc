@@ -114,7 +114,7 @@ void JobDriver::BeginTerm(std::optional<std::pair<model::GroupId, Term>> term) {
   phase_starts_.clear();
   std::exchange(term_stop_, std::stop_source()).request_stop();
   term_ = term;
-  io_ = term ? std::make_shared<ShardIo>(env_, config_.move_grace) : nullptr;
+  io_ = term ? std::make_shared<ShardIo>(env_, config_) : nullptr;
   leads_since_ = env_.clock.Now();
   may_have_barriers_ = true;
   sweep_at_ = leads_since_ + config_.sweep_interval;
@@ -209,7 +209,11 @@ std::set<std::size_t> JobDriver::FindDelayedDeletions(const model::Cluster& clus
 }
 
 void JobDriver::PassGate(const TaskInCluster& at, const TaskGates& gates, ActiveTask& active) {
-  const Gate gate = gates.Of({at.position, &at.task()}, IsOverdue(at));
+  Gate gate = gates.Of({at.position, &at.task()}, IsOverdue(at));
+  if (at.task().wait == model::TaskWait::kReady && IsAtGate(at.task())) {
+    if (gate == Gate::kOpen && AwaitsRefresh(at)) gate = Gate::kAwaitsCopies;
+    if (gate == Gate::kAwaitsCopies && active.memory.must_refresh) gate = Gate::kOpen;
+  }
   active.is_gated = !IsOpen(gate);
   active.memory.joins_alone = gate == Gate::kJoinsAlone;
   active.memory.copies_ahead = gate == Gate::kCopiesAhead;
@@ -226,7 +230,7 @@ void JobDriver::PassGate(const TaskInCluster& at, const TaskGates& gates, Active
   if (!active.is_gated) return;
   // The task may have been retrying when its gate closed.
   active.is_blocked = false;
-  active.awaited_turn = NodeId();
+  active.awaited_turns.clear();
   if (!IsPaused(at) && !active.delayed_deletion) active.activity = Describe(gate);
 }
 
@@ -294,6 +298,8 @@ JobDriver::ActiveTaskPtr JobDriver::ActivateTask(const TaskInCluster& at) {
   if (task.step != model::TaskStep::kQueued) {
     // Data nodes still obey a deposed leader, so let its last operation on this task end first.
     active->resumes_at = leads_since_ + GraceOf(at.job);
+    active->memory.is_inherited = task.step == model::TaskStep::kAdmit && task.missing_values > 0 &&
+                                  at.cluster.feature_level() >= model::FeatureLevel::kDoubts;
   } else if (task.kind == model::TaskKind::kRefill) {
     // The job's start has disowned the node, and only writes in flight could create a copy since.
     const Instant landed =
@@ -326,12 +332,13 @@ bool JobDriver::IsDue(const TaskInCluster& at, ActiveTask& active) {
     active.memory.is_merged = false;
     active.freshness.since = now;
     active.due_at = Instant();
-    active.awaited_turn = NodeId();
+    active.awaited_turns.clear();
     active.stop = std::stop_source();
   }
-  // A cancelled task need not wait: it only disowns and deletes the destination's copy.
-  const bool awaits_leader =
-      now < active.resumes_at && at.task().result == model::TaskResult::kNone;
+  // A cancelled task need not wait: it only disowns and deletes the destination's copy. An
+  // inherited admission only marks that copy as behind.
+  const bool awaits_leader = now < active.resumes_at && !active.memory.is_inherited &&
+                             at.task().result == model::TaskResult::kNone;
   if (is_paused) {
     active.activity = "paused";
   } else if (awaits_leader) {
@@ -339,15 +346,14 @@ bool JobDriver::IsDue(const TaskInCluster& at, ActiveTask& active) {
   }
   if (is_paused || awaits_leader || now < active.due_at) return false;
   // A cancelled task waits only briefly for its turn on a node; then it runs, and gives up.
-  return !turns_.contains(active.awaited_turn) || (at.task().result != model::TaskResult::kNone &&
-                                                   now - active.awaited_since >= kBriefPatience);
+  return AreFree(active.awaited_turns) || (at.task().result != model::TaskResult::kNone &&
+                                           now - active.awaited_since >= kBriefPatience);
 }
 
 void JobDriver::Dispatch(const DueTask& task) {
   ActiveTask& active = *task.active;
-  const bool has_turn = active.awaited_turn != NodeId() && !turns_.contains(active.awaited_turn);
   // An earlier task of this tick may have taken the turn.
-  if (active.awaited_turn != NodeId() && !has_turn &&
+  if (!AreFree(active.awaited_turns) &&
       (!task.is_urgent || env_.clock.Now() - active.awaited_since < kBriefPatience)) {
     return;
   }
@@ -361,11 +367,7 @@ void JobDriver::Dispatch(const DueTask& task) {
   }
   active.is_working = true;
   ++working_;
-  if (has_turn) active.turn = *turns_.insert(std::exchange(active.awaited_turn, NodeId())).first;
-}
-
-void JobDriver::ReleaseTurn(ActiveTask& active) {
-  turns_.erase(std::exchange(active.turn, NodeId()));
+  static_cast<void>(TakeTurns(active, active.awaited_turns));
 }
 
 void JobDriver::Start(Chore& chore, std::function<void()> work) {
@@ -434,7 +436,7 @@ JobMeasurements JobDriver::measurements() const {
 bool JobDriver::IsUploadingTo(NodeId node) const {
   const std::lock_guard lock(mutex_);
   return turns_.contains(node) && std::ranges::any_of(active_tasks_, [node](const auto& entry) {
-           return entry.second->turn == node && entry.second->progress.bytes_uploaded > 0;
+           return entry.second->turns.contains(node) && entry.second->progress.bytes_uploaded > 0;
          });
 }
 

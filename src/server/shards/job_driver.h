@@ -55,6 +55,10 @@ class JobDriver {
 
  private:
   using TaskKey = std::pair<model::JobId, std::size_t>;
+  /// The nodes that a task reserves, and kMergeTurn. It takes them all at once, and holds none
+  /// while it waits, so tasks cannot deadlock.
+  using Turns = std::set<NodeId>;
+  static constexpr NodeId kMergeTurn{};  ///< No node has the id 0.
 
   /// A running task. mutex_ guards it, except the fields up to `io`, which only its worker uses.
   struct ActiveTask {
@@ -62,6 +66,7 @@ class JobDriver {
     model::TaskStep step = model::TaskStep::kQueued;  ///< The step that `memory` belongs to.
     model::TaskWait wait = model::TaskWait::kNone;    ///< Likewise.
     Instant step_began;
+    Instant wait_began;  ///< When the task last reported its `wait`.
     Freshness freshness{};
     Duration worked{};  ///< Since the last retry.
     unsigned retries = 0;
@@ -77,8 +82,8 @@ class JobDriver {
     /// One bit for each fact whose change interrupts the task: whether it has a result, and whether
     /// its shard, its source and its destination still exist.
     unsigned circumstances = 0;
-    NodeId turn;          ///< The node on which it holds the turn (see turns_), or 0.
-    NodeId awaited_turn;  ///< Since `awaited_since`.
+    Turns turns;          ///< Those that it holds.
+    Turns awaited_turns;  ///< Since `awaited_since`.
     Instant awaited_since;
     std::stop_source stop;
     std::optional<DelayedDeletion> delayed_deletion;
@@ -134,7 +139,16 @@ class JobDriver {
   void Dispatch(const DueTask& task);
   void ScheduleUpkeep(const model::Cluster& cluster);
   void Start(Chore& chore, std::function<void()> work);
-  void ReleaseTurn(ActiveTask& active);
+
+  // task_turns.cc, with mutex_ held.
+  [[nodiscard]] static Turns TurnsOf(const ShardOperation& operation);
+  [[nodiscard]] bool AreFree(const Turns& turns) const;
+  /// If one of them is taken, it returns false, and the task waits for them.
+  [[nodiscard]] bool TakeTurns(ActiveTask& active, Turns turns);
+  void ReleaseTurns(ActiveTask& active);
+  /// Whether a database whose copies are all ready must still wait before it joins. If a busy copy
+  /// has fallen behind while others were merged, this orders more rounds for all busy ones.
+  [[nodiscard]] bool AwaitsRefresh(const TaskInCluster& at);
 
   // task_work.cc, on workers.
   void Work(const TaskKey& key, ActiveTask& active, const std::stop_token& stop);
@@ -147,7 +161,6 @@ class JobDriver {
                                                 const std::stop_token& stop);
   [[nodiscard]] std::optional<Duration> Retry(const TaskInCluster& at, ActiveTask& active,
                                               TaskRetry retry);
-  [[nodiscard]] bool TakeTurn(ActiveTask& active, NodeId node);
 
   [[nodiscard]] Duration GraceOf(const model::ShardJob& job) const;
   /// The step kAdmit runs even in a paused job, because queries lack points until it ends.
@@ -169,7 +182,7 @@ class JobDriver {
   std::set<std::pair<model::JobId, std::string>> split_by_refills_;
   /// The nodes that are reserved. One task at a time has a node's *turn*, which it needs to upload
   /// to the node or to delete a copy on it.
-  std::set<NodeId> turns_;
+  Turns turns_;
   unsigned working_ = 0;
   Chore upkeep_;
   Chore recheck_;

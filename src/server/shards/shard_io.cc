@@ -5,10 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/go/go_time.h"
-#include "base/log.h"
 #include "base/planted.h"
-#include "datanode/throttle.h"
 #include "model/conditions/evidence.h"
 #include "model/conditions/observation_commands.h"
 #include "model/lookups.h"
@@ -27,30 +24,6 @@ using OperationCode = ShardObservation::Code;
 constexpr unsigned kUnacceptedUploadsMax = 3;
 /// Ten seconds of writing at the default rate. A replica that lacks more is replaced with files.
 constexpr std::uint64_t kMergedValuesMax = 1'000'000;
-/// Nothing repeats the repair of an index after a deletion, so it outlasts a brief failure.
-constexpr int kIndexAttemptsMax = 4;
-constexpr std::chrono::seconds kIndexRetryPause{1};
-/// Covers the error in the known offset of a node's clock.
-constexpr std::chrono::seconds kWriteTimeSlack{1};
-
-/// Returns the result of the first attempt that `is_final` accepts, or else of the last.
-template <typename Try, typename IsFinal>
-auto WithIndexRetries(const Clock& clock, const std::stop_token& stop, const Try& attempt,
-                      const IsFinal& is_final) {
-  for (int attempts = 1;; ++attempts) {
-    auto result = attempt();
-    if (is_final(result) || attempts == kIndexAttemptsMax ||
-        !datanode::PauseUnlessStopped(clock, kIndexRetryPause, stop)) {
-      return result;
-    }
-  }
-}
-
-/// A copy whose time is unknown may have changed.
-bool MayHaveChangedSince(const datanode::HeldShard& held, WallTime time) {
-  const std::optional<WallTime> modified = ParseGoTime(held.last_modified).value_or(std::nullopt);
-  return !modified || modified->unix_nanos >= time.unix_nanos - Duration(kWriteTimeSlack).count();
-}
 
 ShardObservation Observed(OperationCode code, std::string reason) {
   return {.code = code, .reason = std::move(reason)};
@@ -104,7 +77,11 @@ std::string DescribeOperation(const model::Cluster& cluster, const ShardOperatio
       return "listing the shards of " + node;
     case OperationKind::kTurn:
     case OperationKind::kWindow:
-      return "waiting for another copy or deletion on " + node;
+      if (operation.takes_merge_turn) return "waiting for its turn to merge a busy shard";
+      return "waiting for another copy or deletion on " + node +
+             (operation.target == NodeId() ? "" : " or " + address(operation.target));
+    case OperationKind::kVerify:
+      return "verifying the replicas";
     case OperationKind::kConfirm:
       return "checking that " + node + " responds";
     case OperationKind::kIdentify:
@@ -135,6 +112,7 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
                                   const std::stop_token& stop) {
   const OperationKind kind = operation.kind;
   const model::Node* node = model::FindDataNode(at.cluster.public_state(), operation.node);
+  const Instant began = env_.clock.Now();
   ShardObservation seen;
   const bool is_undoing = at.task().result != model::TaskResult::kNone && env_.census &&
                           kind != OperationKind::kIdentify;
@@ -145,6 +123,8 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
     seen = probes_.Barrier(at, operation.reach, freshness.index, stop);
   } else if (kind == OperationKind::kHandoff) {
     seen = probes_.Handoff(at, operation, freshness, stop);
+  } else if (kind == OperationKind::kVerify) {
+    if (verifies_) verdicts_.Verify(at, progress, stop);
   } else if (kind != OperationKind::kGrace && kind != OperationKind::kTurn) {
     CHECK(node != nullptr);
     const Request request{
@@ -165,6 +145,7 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
     }
   }
   seen.operation = operation;
+  seen.took = env_.clock.Now() - began;
   return seen;
 }
 
@@ -271,6 +252,7 @@ ShardObservation ShardIo::Judge(const Request& request, copies::Outcome outcome,
   };
   switch (outcome) {
     case kDone:
+    case kOutrun:
       return {};
     case kSourceUnlisted:
       return Observed(OperationCode::kUnlisted, reason);
@@ -317,12 +299,13 @@ ShardObservation ShardIo::Upload(const Request& request) {
   }
   if (auto down = DownNode(request, false)) return *down;
   if (auto fenced = Fence(at); fenced.code != OperationCode::kOk) return fenced;
-  const copies::UploadReport report =
-      env_.copies.Upload({IdentityOfTask(at), request.node.tcp_address, target.tcp_address},
-                         {request.operation.omits_tombstoned,
-                          UpcomingShards(at.cluster, target.id,
-                                         env_.census()->TimeOn(target.id, env_.clock.WallNow()))},
-                         request.progress, request.stop);
+  const auto census = env_.census();
+  const copies::UploadReport report = env_.copies.Upload(
+      {IdentityOfTask(at), request.node.tcp_address, target.tcp_address},
+      {request.operation.omits_tombstoned,
+       UpcomingShards(at.cluster, target.id, census->TimeOn(target.id, env_.clock.WallNow())),
+       CheckedDigestOf(at, *census, request.node.id)},
+      request.progress, request.stop);
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   if (report.outcome == copies::Outcome::kDone) {
     probes_.CountUpload(target.id, report.bytes);
@@ -353,6 +336,7 @@ ShardObservation ShardIo::Merge(const Request& request, Instant landed_by) {
   if (PLANTED(MoveWithoutMerge)) return {.merge = {copies::Outcome::kDone}};
   if (auto down = DownNode(request, false)) return *down;
   const Purpose purpose = request.operation.purpose;
+  const std::vector<model::VerifiedCopy> verified = VerifiedCopiesOf(request.at);
   request.progress.why_not_write = [&] { return WhyOtherDisk(request); };
   copies::MergeReport report = env_.copies.Merge(
       {IdentityOfTask(request.at), request.node.tcp_address, request.target->tcp_address},
@@ -364,7 +348,9 @@ ShardObservation ShardIo::Merge(const Request& request, Instant landed_by) {
        .is_provisional = request.operation.is_provisional,
        .since = landed_by,
        .may_reopen = purpose == Purpose::kProof && !request.operation.is_own_copy,
-       .distrusts_log = request.operation.distrusts_log},
+       .distrusts_log = request.operation.distrusts_log,
+       .is_round = purpose == Purpose::kRound,
+       .verified = verified},
       request.progress, request.stop);
   request.progress.why_not_write = nullptr;
   if (std::string why = WhyOtherDisk(request); !why.empty()) {
@@ -436,59 +422,6 @@ ShardObservation ShardIo::CheckIndex(const Request& request) {
                              request.progress, request.stop);
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   seen.index = std::move(report);
-  return seen;
-}
-
-std::string ShardIo::RepairIndex(const Request& request, const copies::ShardIdentity& shard) {
-  using copies::Outcome;
-  const copies::IndexReport report = WithIndexRetries(
-      env_.clock, request.stop,
-      [&] {
-        return env_.copies.CheckIndex(request.node.tcp_address, shard,
-                                      copies::IndexMode::kRepairAfterDeletion, request.progress,
-                                      request.stop);
-      },
-      [](const copies::IndexReport& result) {
-        return result.outcome != Outcome::kRetry && result.unindexed == 0;
-      });
-  if (report.repaired > 0) {
-    log::Info("Repaired an index after a deletion", {{"shard", shard.id.value()},
-                                                     {"node", request.node.id.value()},
-                                                     {"series", report.repaired}});
-  }
-  if (report.unindexed > 0)
-    return "its index lacks " + std::to_string(report.unindexed) + " series";
-  return report.outcome == Outcome::kSourceUnlisted ? "" : report.reason;
-}
-
-ShardObservation ShardIo::RepairIndexes(const Request& request) {
-  const NodeId node = request.node.id;
-  const auto listing = WithIndexRetries(
-      env_.clock, request.stop,
-      [&] { return env_.nodes.List(request.node.tcp_address, datanode::kNow, request.stop); },
-      [&](const auto& result) { return result || probes_.KnownDown(node); });
-  if (!listing) {
-    return Observed(OperationCode::kFailed, "run `entropy show` when it lists its shards again: " +
-                                                listing.error().message);
-  }
-  const WallTime began = env_.census()->TimeOn(node, WallTime{request.at.job.started_at});
-  ShardObservation seen;
-  for (const auto& [id, held] : *listing->value) {
-    const model::ShardView shard = model::FindShard(request.at.cluster, id);
-    if (!shard || !shard.is_live || !shard.owners->Contains(node) ||
-        !request.operation.databases.contains(shard.database->name) ||
-        !MayHaveChangedSince(held, began)) {
-      continue;
-    }
-    const std::string why = RepairIndex(request, IdentityOf(id, shard));
-    if (why.empty()) continue;
-    // After a second failure the node is at fault, and one command covers the remaining shards.
-    const bool is_first = seen.code == OperationCode::kOk;
-    seen = Observed(OperationCode::kFailed,
-                    "run `entropy repair " + (is_first ? std::to_string(id.value()) : "-all") +
-                        "`, or restart the node if its index is inmem: " + why);
-    if (!is_first || request.stop.stop_requested()) break;
-  }
   return seen;
 }
 

@@ -13,6 +13,8 @@
 #include <string>
 #include <utility>
 
+#include "config/config.h"
+#include "server/shards/job_verdicts.h"
 #include "server/shards/node_probes.h"
 
 namespace almanac::server {
@@ -24,8 +26,12 @@ namespace almanac::server {
 /// Thread-safe.
 class ShardIo {
  public:
-  ShardIo(const JobEnvironment& environment, Duration move_grace)
-      : env_(environment), move_grace_(move_grace), probes_(environment) {}
+  ShardIo(const JobEnvironment& environment, const ShardsConfig& config)
+      : env_(environment),
+        move_grace_(config.move_grace),
+        verifies_(config.verifies()),
+        probes_(environment),
+        verdicts_(environment) {}
 
   /// kGrace and kTurn return at once; the caller does the waiting.
   [[nodiscard]] ShardObservation Perform(const TaskInCluster& at, const ShardOperation& operation,
@@ -33,6 +39,7 @@ class ShardIo {
                                          const std::stop_token& stop);
 
   [[nodiscard]] NodeProbes& probes() { return probes_; }
+  [[nodiscard]] JobVerdicts& verdicts() { return verdicts_; }
 
  private:
   /// An operation on the task's shard, with the nodes that it names.
@@ -75,7 +82,9 @@ class ShardIo {
 
   const JobEnvironment env_;
   const Duration move_grace_;
+  const bool verifies_;
   NodeProbes probes_;
+  JobVerdicts verdicts_;
 
   std::mutex mutex_;
   /// Uploads in a row that a node did not accept. Guarded by mutex_.

@@ -25,16 +25,6 @@ constexpr std::chrono::seconds kQueuesSpacingMax{20};
 /// Limits the log lines when many tasks wait for one node.
 constexpr std::chrono::milliseconds kBetweenRetryLogs{200};
 
-/// The node that the operation needs for itself (its "turn"), or 0. Listings need the turn too,
-/// because they block during an upload.
-NodeId TurnOf(const ShardOperation& operation) {
-  using enum ShardOperation::Kind;
-  if (operation.kind == kUpload) return operation.target;
-  const bool is_exclusive = operation.kind == kTurn || operation.kind == kList ||
-                            operation.kind == kRemove || operation.kind == kIndexesAfterDeletion;
-  return is_exclusive ? operation.node : NodeId();
-}
-
 auto FindTurn(std::vector<ShardObservation>& seen) {
   return std::ranges::find(seen, ShardOperation::Kind::kTurn,
                            [](const ShardObservation& each) { return each.operation.kind; });
@@ -74,8 +64,10 @@ void JobDriver::Work(const TaskKey& key, ActiveTask& active, const std::stop_tok
     if (job == nullptr) break;
     const TaskInCluster at{*cluster, *job, key.second};
     if (at.task().step != active.step || at.task().wait != active.wait) {
+      const bool was_inherited = active.memory.is_inherited;
       BeginStep(at, active);
-      if (IsAtGate(at.task())) break;  // The next tick decides whether the task continues.
+      // The next tick decides whether the task continues.
+      if (IsAtGate(at.task()) || was_inherited) break;
     }
     if (active.step == model::TaskStep::kFinished || IsPaused(at)) break;
     wait = Act(at, active, stop);
@@ -83,7 +75,7 @@ void JobDriver::Work(const TaskKey& key, ActiveTask& active, const std::stop_tok
   active.memory.seen.erase(FindTurn(active.memory.seen), active.memory.seen.end());
   {
     const std::lock_guard lock(mutex_);
-    ReleaseTurn(active);
+    ReleaseTurns(active);
     active.due_at = env_.clock.Now() + wait.value_or(Duration::zero());
     active.is_working = false;
     --working_;
@@ -98,6 +90,7 @@ void JobDriver::BeginStep(const TaskInCluster& at, ActiveTask& active) {
   active.memory = ended == active.step ? std::move(active.memory).After(waited, active.wait)
                                        : std::move(active.memory).After(ended, active.step);
   if (active.step == model::TaskStep::kDiscard) active.freshness.since = now;
+  active.wait_began = now;
   active.retries = 0;
   active.worked = {};
   const std::lock_guard lock(mutex_);
@@ -112,7 +105,10 @@ void JobDriver::BeginStep(const TaskInCluster& at, ActiveTask& active) {
   active.is_gated = IsAtGate(at.task());
   active.is_waiting = false;
   active.is_blocked = false;
-  if (active.step != model::TaskStep::kDelete) ReleaseTurn(active);
+  // The admission of a busy shard is its last round, which no other task may delay.
+  const bool is_last_round =
+      active.step == model::TaskStep::kAdmit && active.turns.contains(kMergeTurn);
+  if (active.step != model::TaskStep::kDelete && !is_last_round) ReleaseTurns(active);
 }
 
 std::optional<Duration> JobDriver::Act(const TaskInCluster& at, ActiveTask& active,
@@ -127,6 +123,7 @@ std::optional<Duration> JobDriver::Act(const TaskInCluster& at, ActiveTask& acti
   }
   if (auto* retry = std::get_if<TaskRetry>(&action)) return Retry(at, active, std::move(*retry));
   const auto* advance = std::get_if<model::AdvanceTask>(&action);
+  const auto* hold = std::get_if<model::HoldTask>(&action);
   const auto executed = env_.store.Execute(CommandOf(action));
   if (!executed) {
     return Retry(at, active,
@@ -134,41 +131,35 @@ std::optional<Duration> JobDriver::Act(const TaskInCluster& at, ActiveTask& acti
   }
   if (advance != nullptr && advance->to == model::TaskStep::kFinished) {
     LogFinishedTask(at.task(), *advance);
+    active.io->verdicts().Record();
   } else if (const auto* move = std::get_if<model::MoveDatabase>(&action)) {
     LogMovedDatabase(at.job, *move);
+    active.io->verdicts().Record();
+  } else if (hold != nullptr && hold->from == hold->to) {
+    BeginStep(at, active);
+    return Duration::zero();
   }
   return std::nullopt;
-}
-
-bool JobDriver::TakeTurn(ActiveTask& active, NodeId node) {
-  const std::lock_guard lock(mutex_);
-  if (active.turn == node) return true;
-  ReleaseTurn(active);
-  if (turns_.insert(node).second) {
-    active.turn = node;
-    active.awaited_turn = NodeId();
-    return true;
-  }
-  if (std::exchange(active.awaited_turn, node) != node) active.awaited_since = env_.clock.Now();
-  return false;
 }
 
 std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, ActiveTask& active,
                                            const ShardOperation& operation,
                                            const std::stop_token& stop) {
   const Instant began = env_.clock.Now();
-  const NodeId turn = TurnOf(operation);
-  const bool is_queued = turn != NodeId() && !TakeTurn(active, turn);
+  const Turns turns = TurnsOf(operation);
   std::unique_lock lock(mutex_);
+  const bool is_queued = !TakeTurns(active, turns);
   active.activity = DescribeOperation(
-      at.cluster, is_queued ? ShardOperation{ShardOperation::Kind::kTurn, turn} : operation);
+      at.cluster, is_queued && operation.kind != ShardOperation::Kind::kTurn
+                      ? ShardOperation{ShardOperation::Kind::kTurn, *turns.begin()}
+                      : operation);
   if (is_queued) {
     active.is_blocked = false;  // If the node still fails, the task that has its turn is blocked.
     if (at.task().result == model::TaskResult::kNone ||
         began - active.awaited_since < kBriefPatience) {
       return Duration::zero();
     }
-    active.awaited_turn = NodeId();
+    active.awaited_turns.clear();
     active.memory.waited[WaitCause::kNode] += kBriefPatience;
     active.memory.seen.push_back({operation, ShardObservation::Code::kFailed, active.activity});
     return std::nullopt;
@@ -186,7 +177,9 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, ActiveTask& 
   measurements_.bytes_read += active.progress.bytes_read.exchange(0);
   measurements_.bytes_uploaded += active.progress.bytes_uploaded.exchange(0);
   measurements_.values_written += active.progress.values_written.exchange(0);
-  if (FindTurn(memory.seen) == memory.seen.end()) ReleaseTurn(active);
+  if (FindTurn(memory.seen) == memory.seen.end() && active.step != model::TaskStep::kAdmit) {
+    ReleaseTurns(active);
+  }
   if (operation.kind != ShardOperation::Kind::kGrace) return std::nullopt;
   const Duration grace = active.step == model::TaskStep::kWithdraw
                              ? std::min<Duration>(GraceOf(at.job), kWithdrawalGraceMax)

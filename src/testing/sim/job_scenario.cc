@@ -57,6 +57,7 @@ class JobScenario {
  public:
   JobScenario(ShardWorld& world, std::uint64_t seed, std::ostream* trace)
       : aim_(seed),
+        has_large_shards_(seed % 7 == 0),
         world_(world),
         random_(world.random()),
         trace_(trace),
@@ -159,6 +160,12 @@ class JobScenario {
     if (random_.Chance(0.2)) world_.large_gap = 3;
     if (random_.Chance(0.3)) world_.comparison_time = Milliseconds(600);
     if (random_.Chance(0.4)) world_.large_shard = AnyShard();
+    if (has_large_shards_) {
+      world_.upload_time_max = std::chrono::seconds(8);
+      world_.slow.value_time = Milliseconds(100 + random_.Below(900));
+      world_.slow.compaction_chance = 0.2;
+      world_.slow.compacted_file_time = std::chrono::seconds(3);
+    }
     world_.Verify(random_.Chance(0.3), random_.Chance(0.3) ? std::chrono::minutes(2) : Duration());
     world_.RunFor(std::chrono::seconds(2));  // The leader notes that the shards have points.
     world_.lost_outcome_chance = 0.02;
@@ -227,7 +234,11 @@ class JobScenario {
       disks_.Restart(AnyOwner(planned->tasks.front().shard), DiskKind::kOld, Duration());
       for (int i = 0; i < 12; ++i) Tick();
     }
-    const model::Outcome started = world_.Commit(server::StartCommandOf(order, *planned));
+    model::Command start = server::StartCommandOf(order, *planned);
+    if (auto* job = std::get_if<model::StartJob>(&start); job != nullptr && has_large_shards_) {
+      for (model::ShardTask& task : job->tasks) task.bytes = std::uint64_t{16} << 20;
+    }
+    const model::Outcome started = world_.Commit(start);
     if (started.ok()) checker_.Consent(model::JobId(started.value), *planned->cluster);
   }
 
@@ -408,6 +419,7 @@ class JobScenario {
   }
 
   const Aim aim_;
+  const bool has_large_shards_;
   bool has_struck_aim_ = false;
   ShardWorld& world_;
   Random& random_;

@@ -354,7 +354,7 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   if (source == nullptr) return {kRetry, "connection refused"};
   if (!source->copies.contains(shard)) return {kSourceUnlisted, "unlisted"};
   Flush(*source, shard);
-  const SimCopy ours = source->copies.at(shard);
+  SimCopy ours = source->copies.at(shard);
   if (ours.is_unflushed) return {kSourceUnflushed, pair.source + " cannot flush"};
   SimDataNode* target = Reach(pair.destination, stop);
   if (target == nullptr) return {kRetry, "connection refused"};
@@ -367,10 +367,21 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   report.source_version = std::to_string(ours.version);
   PointSet differing = DifferingPoints(ours, theirs);
   report.differing = differing.size();
+  report.has_original_changed = ours.points != theirs.points;
+  if (options.reads_whole && ours.points == theirs.points && differing.empty()) {
+    report.equal = {{.digest = ours.version}, {.digest = theirs.version}};
+  }
   if (options.mode == server::copies::Mode::kSourceWins) lacking.merge(differing);
   if (options.mode == server::copies::Mode::kCompare || lacking.empty()) return report;
   if (lacking.size() > merged_values_max) return {kNeedsUpload, "partial write"};
   if (options.missing_max > 0 && lacking.size() > large_gap) return {kNeedsUpload, "a large gap"};
+  if (slow.value_time > Duration()) {
+    if (!slow.Write(pair, options.is_round, lacking, clock_, random_, stop))
+      report.outcome = kOutrun;
+    if (stop.stop_requested() || !source->copies.contains(shard)) return {kRetry, "interrupted"};
+    ours = source->copies.at(shard);  // The recheck.
+    lacking = Without(lacking, Without(lacking, ours.points));
+  }
   Pause(100);
   if (!source->is_up || !target->is_up) return {kRetry, "connection reset"};
   if (progress.why_not_write && !progress.why_not_write().empty()) return {kRetry, "unknown disk"};
@@ -399,6 +410,7 @@ server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair
   SimCopy files = source->copies.at(shard);
   if (files.is_unflushed) return {kSourceUnflushed, pair.source + " cannot flush"};
   ++uploads;
+  slow.NoteRead(pair, now());
   source->copies.at(shard).logged.clear();
   const auto starts = std::pair(source->returned_at, target->returned_at);
   // An upload replaces files of the same name.
@@ -406,7 +418,7 @@ server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair
   if (!files.deleted.empty() && !options.omits_tombstoned) return {kTombstones, "a tombstone"};
   if (!files.deleted.empty()) files.points.clear();
   most_copies_into_one_node = std::max(most_copies_into_one_node, ++target->incoming_copies);
-  Wait(upload_time_max / 100 * static_cast<int>(1 + random_.Below(100)), stop);
+  Wait(upload_time_min + upload_time_max / 100 * static_cast<int>(1 + random_.Below(100)), stop);
   --target->incoming_copies;
   if (target->is_full) return {kNoSpace, "no space left on device"};
   if (target->rejects_uploads) return {kNotAccepted, "the node did not take the files in"};

@@ -23,6 +23,7 @@
 #include "server/shards/verify/verifier.h"
 #include "testing/sim/event_queue.h"
 #include "testing/sim/sim_data_node.h"
+#include "testing/sim/slow_merges.h"
 
 namespace almanac::testing::sim {
 
@@ -106,6 +107,8 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   /// Replaces a merge's `missing_max` if that is set.
   std::uint64_t large_gap = 1'000'000;
   std::function<void()> on_uploaded;
+  Duration upload_time_min{};
+  SlowMerges slow;
 
   Result<bool> KnowsDatabase(const std::string& node, const std::string& database,
                              std::stop_token stop) override;

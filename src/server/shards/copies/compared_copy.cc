@@ -100,10 +100,15 @@ Result<bool> ComparedCopy::MarkDeletedValues(const ValueBatch& batch, Values val
 }
 
 Status ComparedCopy::SearchFiles(const ValueBatch& batch, Values values, bool includes_unjoined) {
+  bool is_file_gone = false;
   for (int attempt = 0; attempt < kSearchAttemptsMax; ++attempt) {
     Status step;
+    // A full scan of a large copy takes minutes, so first ask only for the doubtful files.
+    const bool is_full = is_file_gone || attempt == kSearchAttemptsMax - 1;
     if (attempt > 0 || !includes_unjoined) {
-      step = Scan(attempt == 0 ? Evidence::kAny : Evidence::kWhole, &KnownFile::lacks_deletions);
+      step = Scan(is_full ? Evidence::kWhole : Evidence::kAny, [attempt](const KnownFile& file) {
+        return file.lacks_deletions() || (attempt > 0 && file.may_be_gone);
+      });
     }
     // Search the newest file first, so that an older one is read only for values not found yet.
     for (auto file = files_.rbegin(); step && file != files_.rend(); ++file) {
@@ -117,7 +122,8 @@ Status ComparedCopy::SearchFiles(const ValueBatch& batch, Values values, bool in
         cursors_.erase(number);
       }
     }
-    if (!step && reader_.streams().TakeFileGoneFlag()) continue;
+    is_file_gone = !step && reader_.streams().TakeFileGoneFlag();
+    if (is_file_gone) continue;
     const Result<bool> is_certain = step.and_then([&] { return MarkDeletedValues(batch, values); });
     if (!is_certain) return tl::unexpected(is_certain.error());
     if (*is_certain) return {};

@@ -60,7 +60,7 @@ class ComparedCopy {
   [[nodiscard]] Status SearchFiles(const ValueBatch& batch, Values values, bool includes_unjoined);
   [[nodiscard]] Status LookUpInFile(const ValueBatch& batch, Values values, const KnownFile& file);
   /// Marks as stale the values that have been deleted from the file in which they were found.
-  /// Returns false if only a full scan can tell whether such a file still exists.
+  /// Returns false if only another scan can tell whether such a file still exists.
   [[nodiscard]] Result<bool> MarkDeletedValues(const ValueBatch& batch, Values values);
 
   const Operation& operation_;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/shards/copies/compared_copy.h"
+#include "server/shards/copies/join_plan.h"
 #include "server/shards/copies/type_check.h"
 #include "server/shards/copies/value_writer.h"
 #include "tsm/tombstones.h"
@@ -19,24 +20,15 @@ using Value = ValueBatch::Value;
 /// A join ends early if a compaction removes a file before its stream is open.
 constexpr int kJoinsMax = 4;
 
-std::uint64_t BytesFrom(const KnownFiles& files, std::size_t first) {
-  std::uint64_t bytes = 0;
-  for (const KnownFile& file : std::span(files).subspan(first)) bytes += file.size();
-  return bytes;
-}
-
-/// Which files a join reads.
-struct JoinPlan {
-  Both<std::size_t> first_joined;
-  bool uses_finding = false;
-  bool is_needless = false;
-};
+/// Rounds that each take more than this share of the previous one would need too many flushes.
+constexpr int kRoundPercentMax = 90;
 
 class Comparison {
  public:
   Comparison(const Operation& operation, const Pair& pair, const MergeOptions& options)
       : operation_(operation),
         tuning_(operation.shared.tuning),
+        pair_(pair),
         options_(options),
         copies_{{operation, pair.source, Side::kSource},
                 {operation, pair.destination, Side::kDestination}},
@@ -64,16 +56,36 @@ class Comparison {
     }
     if (options_.counts_surplus) report_.surplus = surplus_;
     if (options_.mode != Mode::kCompare) {
-      operation_.shared.notes.SetTail(copies_.source.reader().key(), tail_);
+      operation_.task.deliveries[{pair_.source, pair_.destination}] = std::move(delivery_);
+    }
+    if (options_.explains_missing) {
+      const Delivery* sent = operation_.task.FindDelivery(pair_.destination, pair_.source);
+      const KnownFiles& original = copies_.destination.files();
+      report_.has_original_changed = sent == nullptr || sent->CountSent(original) < original.size();
+    }
+    if (is_equal_ && !copies_.destination.is_absent() && copies_.source.reader().is_whole() &&
+        copies_.destination.reader().is_whole()) {
+      for (const Side side : kBothSides) {
+        report_.equal.push_back(DescribeFiles(operation_.task, options_, copies_[side].files()));
+      }
     }
     return report_;
   }
 
  private:
   [[nodiscard]] const std::string& NodeOf(Side side) { return copies_[side].reader().node(); }
+  [[nodiscard]] Instant Now() const { return operation_.client.clock().Now(); }
+  [[nodiscard]] Evidence evidence() const {
+    return options_.is_proof || options_.reads_whole ? Evidence::kWhole : Evidence::kAny;
+  }
+  /// Whether the destination is an upload of the source, and gets what the source has received
+  /// since. Such a value is newer than any in the files that both copies share.
+  [[nodiscard]] bool follows_source() const {
+    return options_.mode == Mode::kSourceWins || options_.mode == Mode::kTail;
+  }
 
-  Attempt<> Scan(Side side, Evidence evidence, const FileFilter& is_needed = nullptr) {
-    const Status scanned = copies_[side].Scan(evidence, is_needed);
+  Attempt<> Scan(Side side, Evidence needed, const FileFilter& is_needed = nullptr) {
+    const Status scanned = copies_[side].Scan(needed, is_needed);
     return scanned ? Attempt<>() : ReadFailure(scanned.error(), side);
   }
 
@@ -86,17 +98,17 @@ class Comparison {
     // A stream shows which values a copy has. What the copy lacks follows only from a whole one.
     if (!options_.is_provisional) RequireWitness(Side::kSource);
     if (options_.counts_surplus) RequireWitness(Side::kDestination);
-    const Status scanned =
-        copies_.source.Scan(options_.is_proof ? Evidence::kWhole : Evidence::kAny);
+    const Status scanned = copies_.source.Scan(evidence());
     if (!scanned) return FirstReadFailure(scanned.error());
     // What the source receives from here on is left to the next comparison.
     report_.source_version = copies_.source.reader().WholeVersion();
-    tail_ = copies_.source.reader().MarkAfter(copies_.source.files());
-    Attempt<> step =
-        Scan(Side::kDestination, options_.is_proof ? Evidence::kFresh : Evidence::kAny);
+    delivery_ = copies_.source.reader().AsDelivery();
+    LimitRound();
+    Attempt<> step = Scan(Side::kDestination, options_.is_proof ? Evidence::kFresh : evidence());
     for (int joins = 0; step && joins < kJoinsMax; ++joins) {
       const Attempt<JoinPlan> plan = Prepare();
       if (!plan) return tl::unexpected(plan.error());
+      is_equal_ = plan->is_equal && joins == 0;
       if (plan->is_needless) return {};
       step = Join(*plan, /*is_first=*/joins == 0);
       if (step) return step;
@@ -109,44 +121,24 @@ class Comparison {
     return tl::unexpected(Failure{Outcome::kRetry, "the data nodes keep compacting the shard"});
   }
 
-  [[nodiscard]] JoinPlan Plan() {
-    const KnownFiles& ours = copies_.source.files();
-    const KnownFiles& theirs = copies_.destination.files();
-    auto equal = static_cast<std::size_t>(
-        std::ranges::mismatch(ours, theirs, {}, &KnownFile::content, &KnownFile::content).in1 -
-        ours.begin());
-    const bool only_adds = options_.mode == Mode::kAddMissing || options_.is_proof;
-    if (options_.counts_surplus) {
-      return {{equal, equal}, false, equal == ours.size() && equal == theirs.size()};
-    }
-    // The destination's other files may overwrite equal ones, so compare what is cheap to compare.
-    // The source's may repeat them, and kSourceWins does not search the unjoined files.
-    const bool has_others =
-        equal < theirs.size() || (options_.mode == Mode::kSourceWins && equal < ours.size());
-    if (!only_adds && !options_.explains_missing && has_others) {
-      for (std::uint64_t bytes = 0; equal > 0; --equal) {
-        bytes += ours[equal - 1].size();
-        if (bytes >= tuning_.large_bytes) break;
-      }
-    }
-    const std::size_t contained =
-        only_adds ? operation_.task.CountContained(ours, NodeOf(Side::kDestination), theirs,
-                                                   options_.is_proof)
-                  : 0;
-    if (contained <= equal) return {{equal, equal}, false, equal == ours.size()};
-    // A few new values are most likely in the destination's newest files too.
-    std::size_t their_first_joined = equal;
-    for (std::size_t i = equal; i < theirs.size(); ++i) {
-      const bool is_large = theirs[i].size() >= tuning_.large_bytes;
-      if (is_large && BytesFrom(ours, contained) < tuning_.large_bytes) their_first_joined = i + 1;
-    }
-    return {{contained, their_first_joined}, true, contained == ours.size()};
+  /// Limits the writing of a round by the time in which its values arrived. There is no limit if
+  /// the destination also lacks older files, because it must not join without them.
+  void LimitRound() {
+    const Delivery* last = operation_.task.FindDelivery(pair_.source, pair_.destination);
+    if (!options_.is_round || last == nullptr) return;
+    const auto was_left_out = [&](const KnownFile& file) {
+      return file.modified.last < last->known_until && !last->contents.contains(file.content);
+    };
+    if (std::ranges::any_of(copies_.source.files(), was_left_out)) return;
+    writing_left_ = std::max<Duration>((delivery_.read_at - last->read_at) / 100 * kRoundPercentMax,
+                                       tuning_.round_time_min);
   }
 
   /// Plans a join, and streams the files that it needs and that only an earlier task has read.
   Attempt<JoinPlan> Prepare() {
     for (int round = 0; round < kJoinsMax; ++round) {
-      const JoinPlan plan = Plan();
+      const JoinPlan plan = PlanJoin(operation_, pair_, options_, copies_.source.files(),
+                                     copies_.destination.files());
       bool is_ready = true;
       for (const Side side : kBothSides) {
         const KnownFiles& files = copies_[side].files();
@@ -157,8 +149,7 @@ class Comparison {
         };
         if (std::ranges::none_of(files, is_needed)) continue;
         is_ready = false;
-        const Attempt<> step =
-            Scan(side, options_.is_proof ? Evidence::kWhole : Evidence::kAny, is_needed);
+        const Attempt<> step = Scan(side, evidence(), is_needed);
         if (!step) return tl::unexpected(step.error());
       }
       if (is_ready) return plan;
@@ -182,7 +173,9 @@ class Comparison {
       return ReadFailure(mapped.error(), Side::kSource);
     }
     ValueBatch batch(pages.bytes());
-    MergeJoin join(std::move(cursors), position_, options_.counts_surplus);
+    using enum MergeJoin::Surplus;
+    const auto uncounted = plan.uses_finding && !options_.is_proof ? kSkipped : kNoted;
+    MergeJoin join(std::move(cursors), position_, options_.counts_surplus ? kTaken : uncounted);
     for (bool has_ended = false; !has_ended; batch.Clear()) {
       const Result<bool> filled = join.Fill(batch);
       if (!filled) return Interrupt(join, batch, filled.error());
@@ -194,7 +187,7 @@ class Comparison {
       }
       if (Attempt<> settled = Settle(batch); !settled) return settled;
     }
-    if (is_first && !plan.uses_finding) NoteFindings(joined, join);
+    if (is_first && !plan.uses_finding) NoteFindings(plan, joined, join);
     return {};
   }
 
@@ -214,8 +207,16 @@ class Comparison {
     return ReadFailure(error, join.failed_side());
   }
 
-  void NoteFindings(const Both<KnownFiles>& joined, const MergeJoin& join) {
+  void NoteFindings(const JoinPlan& plan, const Both<KnownFiles>& joined, const MergeJoin& join) {
+    is_equal_ = join.differing(Side::kSource).empty() && join.differing(Side::kDestination).empty();
+    if (is_equal_) {
+      operation_.task.equal_copies.insert(
+          std::minmax({DigestOfFiles(joined.source), DigestOfFiles(joined.destination)}));
+    }
     for (const Side side : kBothSides) {
+      for (const KnownFile& file : std::span(joined[side]).subspan(plan.first_joined[side])) {
+        operation_.task.checked.insert(file.content);
+      }
       if (TotalBytes(joined[side]) < tuning_.listed_bytes()) continue;
       const Side other = OtherSide(side);
       Containment finding{{}, join.differing(side).empty(), NodeOf(other), {}};
@@ -234,7 +235,7 @@ class Comparison {
       const Status searched = copies_[side].RecheckValues(batch, values);
       if (!searched) return ReadFailure(searched.error(), side);
     }
-    rechecked_at_ = operation_.client.clock().Now();
+    rechecked_at_ = Now();
     return {};
   }
 
@@ -246,12 +247,12 @@ class Comparison {
       if (!paused) return ReadFailure(paused.error(), Side::kSource);
     }
     // Without it, a value in a file that the destination has left out could be overwritten.
-    if (options_.mode != Mode::kSourceWins) RequireWitness(Side::kDestination);
+    if (!follows_source()) RequireWitness(Side::kDestination);
     for (const Side side : kBothSides) copies_[side].BeginBatch();
     if (Attempt<> searched = RecheckValues(batch, batch.values()); !searched) return searched;
     // Where the source has overwritten an unjoined file, its value is written either way.
     for (const Side side : kBothSides) {
-      if (options_.mode == Mode::kSourceWins) break;
+      if (follows_source()) break;
       const Status searched = copies_[side].SearchUnjoinedFiles(batch, batch.values());
       if (!searched) return ReadFailure(searched.error(), side);
     }
@@ -269,7 +270,7 @@ class Comparison {
   /// Marks the values that the other copy cannot store, so that they are neither counted nor
   /// written. An upload has the types of its donor.
   void SkipConflictingTypes(const ValueBatch& batch) {
-    if (options_.mode == Mode::kSourceWins || options_.explains_missing) return;
+    if (follows_source() || options_.explains_missing) return;
     if (copies_.destination.is_absent()) return;
     Both<const ColumnName*> checked{};
     Both<bool> is_conflicting{};
@@ -346,29 +347,40 @@ class Comparison {
     }
     Attempt<> step = PrepareWrites();
     const ColumnName* current = nullptr;
+    Instant resumed_at = Now();
     for (std::size_t i = 0; step && i < values.size(); ++i) {
       if (!IsToBeWritten(values[i])) continue;
-      if (writer_.is_flushed() &&
-          operation_.client.clock().Now() - rechecked_at_ > tuning_.recheck_interval) {
+      if (writer_.is_flushed() && Now() - resumed_at > writing_left_) {
+        operation_.task.deliveries.at({pair_.source, pair_.destination}).is_outrun = true;
+        return tl::unexpected(Failure{Outcome::kOutrun, "clients write faster than the merge"});
+      }
+      if (writer_.is_flushed() && Now() - rechecked_at_ > tuning_.recheck_interval) {
+        writing_left_ -= Now() - resumed_at;
         step = RecheckValues(batch, values.subspan(i));
+        resumed_at = Now();
         if (!step || !IsToBeWritten(values[i])) continue;
       }
       const ColumnName& name = batch.NameOf(values[i]);
       if (std::exchange(current, &name) != &name) step = writer_.Begin(name.key, name.type);
       if (step) step = writer_.Add(values[i].time, values[i].bits, batch.TextOf(values[i]));
     }
-    return step ? writer_.Flush() : step;
+    if (step) step = writer_.Flush();
+    writing_left_ -= Now() - resumed_at;
+    return step;
   }
 
   const Operation& operation_;
   const Tuning& tuning_;
+  const Pair& pair_;
   const MergeOptions& options_;
   Both<ComparedCopy> copies_;
   TypeCheck types_;
   ValueWriter writer_;
   MergeReport report_;
   std::uint64_t surplus_ = 0;
-  TailMark tail_;
+  Delivery delivery_;
+  Duration writing_left_ = Duration::max();  ///< Without the rechecks.
+  bool is_equal_ = false;  ///< No value has differed, not even one that a recheck has excused.
   JoinPosition position_;
   KnownFiles unchecked_;  ///< The source's files in the join, until the first write.
   Instant rechecked_at_{};

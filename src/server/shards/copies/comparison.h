@@ -8,7 +8,8 @@
 // 1. A scan of each copy hashes its files, and keeps the small ones and the indexes of the
 //    others.
 // 2. The equal files with which both copies begin need no comparison, and stay *unjoined*. So do
-//    source files that an earlier join of the task has found in the destination.
+//    source files that an earlier join of the task has found in the destination, and all
+//    files if a verdict has the digests of both copies (join_plan.h).
 // 3. A merge join reads the other files once, and fills a batch with differences.
 // 4. A recheck of both copies drops the differences that writes in flight, overwrites and
 //    deletes explain. The rest is looked up in the unjoined files, then counted and written.
@@ -21,7 +22,8 @@
 
 namespace almanac::server::copies {
 
-/// For every mode but kTail.
+/// With kTail, it adds the values of the source's new files, and overwrites none that the
+/// destination has received since its upload.
 [[nodiscard]] MergeReport CompareAndMerge(const Operation& operation, const Pair& pair,
                                           const MergeOptions& options);
 

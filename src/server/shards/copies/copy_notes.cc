@@ -45,16 +45,6 @@ void CopyNotes::SetLastScan(const CopyKey& copy, LastScan scan) {
   Use(copy).scan = std::move(scan);
 }
 
-std::optional<TailMark> CopyNotes::TailOf(const CopyKey& copy) {
-  const std::lock_guard lock(mutex_);
-  return Use(copy).tail;
-}
-
-void CopyNotes::SetTail(const CopyKey& copy, TailMark mark) {
-  const std::lock_guard lock(mutex_);
-  Use(copy).tail = mark;
-}
-
 std::vector<std::string> CopyNotes::TombstonesOf(const CopyKey& copy) {
   const std::lock_guard lock(mutex_);
   return Use(copy).tombstones;

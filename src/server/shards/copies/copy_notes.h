@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,12 +19,6 @@
 #include "server/shards/copies/incremental_scan.h"
 
 namespace almanac::server::copies {
-
-/// Where the next tail begins.
-struct TailMark {
-  std::uint64_t generation = 0;  ///< The last that the destination has.
-  std::int64_t since = 0;
-};
 
 /// A node's address and a shard.
 using CopyKey = std::pair<std::string, ShardId>;
@@ -37,9 +30,6 @@ class CopyNotes {
   /// Without the bytes that a task keeps.
   void SetLastScan(const CopyKey& copy, LastScan scan);
 
-  [[nodiscard]] std::optional<TailMark> TailOf(const CopyKey& copy);
-  void SetTail(const CopyKey& copy, TailMark mark);
-
   /// The tombstone files that scans have seen, also those that have been compacted since.
   [[nodiscard]] std::vector<std::string> TombstonesOf(const CopyKey& copy);
   void AddTombstones(const CopyKey& copy, const std::string& file);
@@ -49,7 +39,6 @@ class CopyNotes {
  private:
   struct Note {
     LastScan scan;
-    std::optional<TailMark> tail;
     std::vector<std::string> tombstones;
     std::uint64_t used = 0;
   };

@@ -68,6 +68,10 @@ Result<std::optional<KnownFiles>> CopyReader::Walk(SkippedFiles& skipped, const 
   if (Status opened = walk.Open({.since = skipped.since, .confirms_end = !claim_}); !opened) {
     return tl::unexpected(opened.error());
   }
+  if (claim_ && counts_files_first_) {
+    claim_->counters =
+        operation_.shared.witness.ReadCounters(operation_.client, node(), key_.second);
+  }
   KnownFiles files;
   for (bool has_reserved = false;;) {
     const auto next = walk.Next();
@@ -149,6 +153,7 @@ Status CopyReader::EnsureSafeToFlush() const {
 
 Result<bool> CopyReader::ScanOnce(Evidence evidence, std::uint64_t threshold,
                                   const FileFilter& is_needed) {
+  scanned_at_ = operation_.client.clock().Now();
   // After a flush, the listed size is that of the files.
   if (last_.is_worth_listing) {
     const auto flushed = datanode::StreamsShard(operation_.client, node(), key_.second);
@@ -206,6 +211,8 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
   // A scan whose files do not add up is repeated with fewer left out.
   const std::array thresholds{tuning.tiny_bytes(), tuning.large_bytes, 0UL, 0UL, 0UL};
   datanode::UploadGate::Lease hold;
+  counts_files_first_ = false;
+  if (claim_) claim_->counters.reset();
   for (std::size_t step = 0, contradictions = 0; step < thresholds.size();) {
     const Result<bool> adds_up = ScanOnce(evidence, thresholds.at(step), is_needed);
     if (!adds_up) return tl::unexpected(adds_up.error());
@@ -228,6 +235,8 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
     // size. An upload to the node would delay its figures until they no longer describe the scan.
     evidence = Evidence::kAny;
     if (claim_) claim_->may_wait = false;
+    // A busy copy changes during every slow stream, so figures from after it would never agree.
+    counts_files_first_ = true;
     auto held = operation_.shared.witness.uploads().BlockUploads(operation_.client, node());
     if (!held) return tl::unexpected(held.error());
     hold = std::move(*held);
@@ -237,6 +246,7 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
 
 Result<KnownFiles> CopyReader::Stream(const Relay& relay, const FileVisitor& visitor) {
   const std::optional<HeldShard> listing = Listing();
+  scanned_at_ = operation_.client.clock().Now();
   SkippedFiles none;
   auto walked = Walk(none, relay, visitor);
   streams_.CloseIdle();
@@ -259,18 +269,23 @@ TailMark CopyReader::MarkAfter(const KnownFiles& files) const {
   return {files.back().name.generation, repeats ? newest.first - 1 : newest.last};
 }
 
-Result<TailMark> CopyReader::VisitFlushes(TailMark mark, const FileVisitor& visitor) {
+Result<std::optional<TailMark>> CopyReader::VisitFlushes(TailMark mark,
+                                                         const FileVisitor& visitor) {
   FileWalk walk(operation_, node(), last_.files);
-  if (Status opened = walk.Open({.since = mark.since, .proves_flush = false}); !opened) {
-    return tl::unexpected(opened.error());
-  }
+  const Status opened =
+      walk.Open({.since = mark.since, .proves_flush = false, .confirms_end = false});
+  if (!opened) return tl::unexpected(opened.error());
   KnownFiles flushes;
   for (;;) {
     const auto next = walk.Next();
     if (!next) return tl::unexpected(next.error());
     if (*next == nullptr) return flushes.empty() ? mark : MarkAfter(flushes);
     const tsm::FileName name = (*next)->name;
-    if (name.generation <= mark.generation || name.sequence != 1) continue;
+    if (name.generation <= mark.generation) continue;
+    // A compacted file also has old values, which would land on newer writes and deletes.
+    if (name.sequence != 1 || name.generation != mark.generation + flushes.size() + 1) {
+      return std::nullopt;
+    }
     Result<KnownFile> file = walk.Read(/*keeps=*/true);
     if (!file) return tl::unexpected(file.error());
     if (const Status visited = visitor(*file); !visited) return tl::unexpected(visited.error());

@@ -52,16 +52,22 @@ class CopyReader {
   [[nodiscard]] std::string WholeVersion() const {
     return confirmation_.is_whole() ? VersionOf(last_.files) : "";
   }
+  /// Whether the last Scan() rests on a stream of every file, which the node has confirmed.
+  [[nodiscard]] bool is_whole() const { return last_.is_whole && confirmation_.is_whole(); }
 
   /// Says where a file's bytes go. With a null sink, the file is left out.
   using Relay = std::function<Result<tsm::Sink>(const datanode::ShardFile&)>;
   /// One full scan, which is not repeated. It visits each file right after relaying it.
   [[nodiscard]] Result<KnownFiles> Stream(const Relay& relay, const FileVisitor& visitor);
 
-  /// Visits the files that flushes have written since `mark`, and returns the next mark.
-  [[nodiscard]] Result<TailMark> VisitFlushes(TailMark mark, const FileVisitor& visitor);
-  /// The mark that follows `files`.
-  [[nodiscard]] TailMark MarkAfter(const KnownFiles& files) const;
+  /// Visits the files that flushes have written since `mark`, and returns the next mark. It stops
+  /// and returns nothing if one of them is missing, as after a compaction.
+  [[nodiscard]] Result<std::optional<TailMark>> VisitFlushes(TailMark mark,
+                                                             const FileVisitor& visitor);
+  /// Describes the files of the last scan as sent.
+  [[nodiscard]] Delivery AsDelivery() const {
+    return {MarkAfter(last_.files), ContentsOf(last_.files), last_.known_until, scanned_at_};
+  }
 
   /// Opens a stream, and learns from its first file whether the copy is large.
   [[nodiscard]] Status Peek();
@@ -75,6 +81,8 @@ class CopyReader {
   [[nodiscard]] const std::string& node() const { return key_.first; }
 
  private:
+  /// The mark that follows `files`.
+  [[nodiscard]] TailMark MarkAfter(const KnownFiles& files) const;
   /// Updates `last_`, and leaves out files of at least `threshold` bytes; 0 leaves out none. False
   /// if the files do not add up.
   [[nodiscard]] Result<bool> ScanOnce(Evidence evidence, std::uint64_t threshold,
@@ -94,9 +102,11 @@ class CopyReader {
   const Operation& operation_;
   const CopyKey key_;
   LastScan last_;
+  Instant scanned_at_;  ///< When the last scan began.
   FileStreams streams_;
   std::optional<datanode::StreamToConfirm> claim_;  ///< Nothing: no witness is required.
   datanode::StreamConfirmation confirmation_;
+  bool counts_files_first_ = false;  ///< Each stream sets `claim_->counters` as soon as it is open.
   /// The files to which `confirmation_` applies; nothing before the witness was first asked.
   std::optional<std::set<std::pair<tsm::FileName, Digest>>> witnessed_;
 };

@@ -10,6 +10,7 @@
 #include "server/shards/copies/copy_reader.h"
 #include "server/shards/copies/file_cursor.h"
 #include "server/shards/copies/index_check.h"
+#include "server/shards/copies/tail.h"
 #include "server/shards/copies/value_writer.h"
 
 namespace almanac::server::copies {
@@ -37,35 +38,6 @@ class TaskOperation {
   TaskMemory memory_;
   const Operation operation_;
 };
-
-Attempt<> WriteKey(FileCursor& cursor, ValueWriter& writer) {
-  Attempt<> step;
-  while (step && cursor.has_values()) {
-    Result<ValueSlice> slice = cursor.Take(cursor.step_end());
-    if (!slice) return ReadFailure(slice.error(), Side::kSource);
-    if (!slice->empty()) step = writer.Begin(cursor.name().key, cursor.name().type);
-    for (; step && !slice->empty(); ++slice->at)
-      step = writer.Add(slice->time(), slice->bits(), slice->text());
-  }
-  return step;
-}
-
-Attempt<> WriteTail(const Operation& operation, const Pair& pair, TailMark mark,
-                    ValueWriter& writer) {
-  CopyReader source(operation, pair.source);
-  Attempt<> written;
-  const auto next = source.VisitFlushes(mark, [&](const KnownFile& file) {
-    return VisitKeys(source.streams(), file, [&](FileCursor& cursor) -> Status {
-      written = WriteKey(cursor, writer);
-      return written ? Status() : Fail(ErrorCode::kInternal, written.error().reason);
-    });
-  });
-  if (!written) return written;
-  if (!next) return FirstReadFailure(next.error());
-  written = writer.Flush();
-  if (written) operation.shared.notes.SetTail(source.key(), *next);
-  return written;
-}
 
 /// A comparison would check no file, because all of them cancel.
 MergeReport CheckCopy(const Operation& operation, const std::string& node) {
@@ -134,7 +106,7 @@ class FileRelay {
     if (!uploaded) return Rejection(uploaded.error());
     CopyReader destination(operation_, pair_.destination);
     destination.Assume(uploaded_, sent_at_);
-    operation_.shared.notes.SetTail({pair_.source, pair_.shard.id}, mark_);
+    if (omitted_.empty()) operation_.task.deliveries[{pair_.source, pair_.destination}] = delivery_;
     return {};
   }
 
@@ -157,21 +129,37 @@ class FileRelay {
     CopyReader source(reading, pair_.source);
     NameCheck names(reading, pair_.source);
     const auto check_key = [&](FileCursor& cursor) {
-      return names.Check(cursor.name().key).and_then([&] { return cursor.CheckBlocks(); });
+      return names.Check(cursor.name().key).and_then([&] {
+        return options_.checked_digest ? Status() : cursor.CheckBlocks();
+      });
     };
-    const auto files = source.Stream(
-        [&](const datanode::ShardFile& file) { return SinkFor(file, writer); },
-        [&](const KnownFile& file) { return VisitKeys(source.streams(), file, check_key); });
-    if (files) {
-      mark_ = source.MarkAfter(*files);
-      uploaded_ = *files;
-      std::erase_if(uploaded_, [&](const KnownFile& file) { return omitted_.contains(file.name); });
-      return {};
-    }
+    const Status relayed =
+        source
+            .Stream(
+                [&](const datanode::ShardFile& file) { return SinkFor(file, writer); },
+                [&](const KnownFile& file) { return VisitKeys(source.streams(), file, check_key); })
+            .and_then([&](KnownFiles all) { return Accept(source, std::move(all)); });
+    if (relayed) return {};
     if (!failure_ && sent_ && !writer.stop().stop_requested()) {
-      failure_ = ReadFailure(files.error(), Side::kSource).value();
+      failure_ = ReadFailure(relayed.error(), Side::kSource).value();
     }
-    return tl::unexpected(files.error());
+    return tl::unexpected(relayed.error());
+  }
+
+  /// Checks the blocks after all, if the source's files are not the expected ones.
+  Status Accept(CopyReader& source, KnownFiles files) {
+    const bool is_checked =
+        !options_.checked_digest || options_.checked_digest == DigestOfFiles(files).value;
+    delivery_ = source.AsDelivery();
+    uploaded_ = std::move(files);
+    std::erase_if(uploaded_, [&](const KnownFile& file) { return omitted_.contains(file.name); });
+    for (const KnownFile& file : uploaded_) {
+      Status step =
+          is_checked ? Status() : VisitKeys(source.streams(), file, &FileCursor::CheckBlocks);
+      if (!step) return step;
+      operation_.task.checked.insert(file.content);
+    }
+    return {};
   }
 
   Result<tsm::Sink> SinkFor(const datanode::ShardFile& file, datanode::UploadWriter& writer) {
@@ -199,7 +187,7 @@ class FileRelay {
   const UploadOptions& options_;
   Status sent_;                     ///< The last write to the destination.
   std::optional<Failure> failure_;  ///< Of the source.
-  TailMark mark_;
+  Delivery delivery_;
   std::set<tsm::FileName> omitted_;
   KnownFiles uploaded_;
   std::map<tsm::FileName, Instant> sent_at_;
@@ -222,17 +210,8 @@ MergeReport FileCopies::Merge(const Pair& pair, const MergeOptions& options, Pro
   const Operation& operation = task.get();
   if (pair.source == pair.destination) return CheckCopy(operation, pair.source);
   if (options.may_reopen || options.distrusts_log) return MergeUnowned(operation, pair, options);
-  if (options.mode != Mode::kTail) return CompareAndMerge(operation, pair, options);
-  const std::optional<TailMark> mark = shared_.notes.TailOf({pair.source, pair.shard.id});
-  if (!mark) return CompareAndMerge(operation, pair, {.is_provisional = true});
-  ValueWriter writer(operation, pair);
-  const Attempt<> written = WriteTail(operation, pair, *mark, writer);
-  MergeReport report{.outcome = Outcome::kDone, .written = writer.written()};
-  if (!written) {
-    report.outcome = written.error().outcome;
-    report.reason = written.error().reason;
-  }
-  return report;
+  return options.mode == Mode::kTail ? MergeTail(operation, pair, options)
+                                     : CompareAndMerge(operation, pair, options);
 }
 
 Attempt<> FileCopies::CreateUpcoming(const datanode::Client& client, const Pair& pair,

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <limits>
 
+#include "tsm/copy_digest.h"
 #include "tsm/file_reader.h"
 #include "tsm/packed_index.h"
 
@@ -105,7 +106,7 @@ Status FileWalk::ReadBytes(KnownFile& file, KeptBytes* kept, const tsm::Sink& re
   if (!is_whole) window_.resize(lead + chunk);
   char* const buffer = is_whole ? kept->pages.bytes().data() : window_.data();
   std::size_t filled = 0;
-  DigestBuilder digest;
+  tsm::FileDigest digest;
   for (std::uint64_t at = 0; at < file.tsm_size; at += chunk) {
     if (!is_whole && filled > lead) {
       std::memmove(buffer, buffer + filled - lead, lead);

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "tsm/copy_digest.h"
+
 namespace almanac::server::copies {
 namespace {
 
@@ -41,7 +43,7 @@ void KnownFile::SetDeletions(std::shared_ptr<TombstoneFile> tombstones) {
   deletions = std::move(tombstones);
   const std::string_view file = deletions != nullptr ? deletions->file() : std::string_view();
   tombstone_size = file.size();
-  content = DigestBuilder().Add(tsm_digest).Add(file).Finish();
+  content = tsm::ContentDigest(tsm_digest, file);
 }
 
 std::uint64_t TotalBytes(const KnownFiles& files) {
@@ -55,10 +57,20 @@ const KnownFile* FindFile(const KnownFiles& files, const tsm::FileName& name) {
   return found != files.end() && found->name == name ? &*found : nullptr;
 }
 
+Digest DigestOfFiles(const KnownFiles& files) {
+  tsm::CopyDigest digest;
+  for (const KnownFile& file : files) digest.Add(file.content);
+  return digest.Finish();
+}
+
+std::set<Digest> ContentsOf(const KnownFiles& files) {
+  std::set<Digest> contents;
+  for (const KnownFile& file : files) contents.insert(file.content);
+  return contents;
+}
+
 std::string VersionOf(const KnownFiles& files) {
-  DigestBuilder version;
-  for (const KnownFile& file : files) version.Add(file.content);
-  return std::to_string(files.size()) + "-" + std::to_string(version.Finish().value);
+  return std::to_string(files.size()) + "-" + std::to_string(DigestOfFiles(files).value);
 }
 
 }  // namespace almanac::server::copies

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -81,6 +82,9 @@ using KnownFiles = std::vector<KnownFile>;
 [[nodiscard]] std::uint64_t TotalBytes(const KnownFiles& files);
 /// Null if no file has that name.
 [[nodiscard]] const KnownFile* FindFile(const KnownFiles& files, const tsm::FileName& name);
+/// Returns the files' tsm::CopyDigest.
+[[nodiscard]] Digest DigestOfFiles(const KnownFiles& files);
+[[nodiscard]] std::set<Digest> ContentsOf(const KnownFiles& files);
 /// Returns a string that identifies the contents and the order of the files.
 [[nodiscard]] std::string VersionOf(const KnownFiles& files);
 

@@ -3,6 +3,7 @@
 #include "server/shards/copies/merge_join.h"
 
 #include <algorithm>
+#include <optional>
 
 namespace almanac::server::copies {
 namespace {
@@ -110,7 +111,23 @@ Status MergeJoin::Collect(Side side, std::int64_t last) {
   return {};
 }
 
+Result<bool> MergeJoin::SkipSurplus() {
+  std::optional<std::int64_t> first;
+  for (const FileCursor* cursor : active_.source) {
+    if (cursor->has_values()) first = std::min(first.value_or(kLastTime), cursor->first_time());
+  }
+  if (!first) return false;
+  reading_ = Side::kDestination;
+  for (FileCursor* cursor : active_.destination) {
+    if (Status moved = cursor->SkipBefore(*first); !moved) return tl::unexpected(moved.error());
+  }
+  return true;
+}
+
 Result<bool> MergeJoin::Step() {
+  if (surplus_ == Surplus::kSkipped) {
+    if (Result<bool> has_more = SkipSurplus(); !has_more || !*has_more) return has_more;
+  }
   std::int64_t last = kLastTime;
   bool has_values = false;
   for (const Side side : kBothSides) {
@@ -145,7 +162,8 @@ bool MergeJoin::CompareSlices(ValueBatch& batch) {
   for (SkipEqualValues(ours, theirs); !ours.empty() || !theirs.empty();
        SkipEqualValues(ours, theirs)) {
     if (ours.empty() || (!theirs.empty() && theirs.time() < ours.time())) {
-      if (takes_surplus_ && !batch.Add(position_.name(), Side::kDestination, theirs, 0)) {
+      if (surplus_ == Surplus::kTaken &&
+          !batch.Add(position_.name(), Side::kDestination, theirs, 0)) {
         return false;
       }
       MarkDiffering(Side::kDestination);

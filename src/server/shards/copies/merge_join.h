@@ -34,9 +34,15 @@ struct JoinPosition {
 /// Holds about one block of each file. Errors are those of FileCursor. Thread-compatible.
 class MergeJoin {
  public:
-  /// Values that only the destination has are added to a batch only if `takes_surplus` is true.
-  MergeJoin(Both<FileCursors> cursors, JoinPosition from, bool takes_surplus)
-      : cursors_(std::move(cursors)), position_(std::move(from)), takes_surplus_(takes_surplus) {}
+  /// What becomes of the values that only the destination has.
+  enum class Surplus : std::uint8_t {
+    kSkipped,  ///< Blocks that have only such values are not read, so differing() is incomplete.
+    kNoted,    ///< They count for differing().
+    kTaken,    ///< They are also added to the batch.
+  };
+
+  MergeJoin(Both<FileCursors> cursors, JoinPosition from, Surplus surplus)
+      : cursors_(std::move(cursors)), position_(std::move(from)), surplus_(surplus) {}
 
   /// Adds differences until the batch is full. Returns true once it has reached the end of the
   /// files.
@@ -54,6 +60,8 @@ class MergeJoin {
   [[nodiscard]] Result<bool> BeginColumn();
   /// Reads the values up to the end of the next block. Returns false if the column has no more.
   [[nodiscard]] Result<bool> Step();
+  /// Advances the destination to the source's next value. Returns false if there is none.
+  [[nodiscard]] Result<bool> SkipSurplus();
   [[nodiscard]] Result<bool> DropEqualBlocks(std::int64_t last);
   [[nodiscard]] Status Collect(Side side, std::int64_t last);
   /// Adds the differences between the two slices to the batch. Returns false if the batch is full.
@@ -62,7 +70,7 @@ class MergeJoin {
 
   Both<FileCursors> cursors_;
   JoinPosition position_;
-  const bool takes_surplus_;
+  const Surplus surplus_;
   Side reading_ = Side::kSource;
   Both<std::vector<FileCursor*>> active_;
   Both<ValueSlice> slices_;

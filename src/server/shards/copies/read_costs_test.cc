@@ -77,13 +77,16 @@ class ReadCosts : public FileCopiesTest, public ::testing::WithParamInterface<st
       };
     }
   }
-  MergeReport Run(const std::string& from, const std::string& to, const MergeOptions& options) {
+  MergeReport Run(const std::string& from, const std::string& to, MergeOptions options) {
+    options.verified = verified_;
     MergeReport report = copies_->Merge({shard_, from, to}, options, progress_, {});
     EXPECT_EQ(report.outcome, Outcome::kDone) << report.reason;
     return report;
   }
   void CopyToDestination() {
-    ASSERT_EQ(Upload().outcome, Outcome::kDone);
+    UploadOptions upload;
+    if (!verified_.empty()) upload.checked_digest = verified_.front().digest;
+    ASSERT_EQ(Upload(upload).outcome, Outcome::kDone);
     EXPECT_TRUE(CheckUpload().IsSettled());
     Run("s", "d", {.mode = Mode::kSourceWins});
     Run("s", "d", {.mode = Mode::kTail});
@@ -102,6 +105,19 @@ class ReadCosts : public FileCopiesTest, public ::testing::WithParamInterface<st
     EXPECT_TRUE(proof.IsSettled() && Run("s", "d", {.is_proof = true}).IsSettled());
     EXPECT_TRUE(IsUnchanged(proof));
   }
+  /// Compares "s" and "o" as an earlier leader would have, which does not count as a cost.
+  void BeginVerified() {
+    Generate(s_, WeeklyLayout(0));
+    Generate(o_, WeeklyLayout(1));
+    verified_ = Run("s", "o", kBothWays).equal;
+    Restart(tuning_);
+    s_.streamed_bytes = o_.streamed_bytes = 0;
+  }
+  void ExpectVerdictWith(const std::string& owner) {
+    const MergeOptions whole{.mode = Mode::kCompare, .counts_surplus = true, .reads_whole = true};
+    EXPECT_TRUE(Run(owner, "d", whole).equal.at(1).is_checked);
+    EXPECT_GE(d_.streamed_bytes, size_);
+  }
   [[nodiscard]] double Cost() const {
     const std::uint64_t bytes = s_.streamed_bytes + d_.streamed_bytes + o_.streamed_bytes;
     const double cost = static_cast<double>(bytes) / static_cast<double>(size_);
@@ -114,6 +130,7 @@ class ReadCosts : public FileCopiesTest, public ::testing::WithParamInterface<st
   std::uint64_t size_ = 0;
   std::vector<MemoryNode*> owners_;
   std::int64_t written_ = 0;
+  std::vector<model::VerifiedCopy> verified_;
 };
 
 TEST_P(ReadCosts, IdenticalReplicasAreReadOnce) {
@@ -221,6 +238,21 @@ TEST_P(ReadCosts, AMoveBesideDifferentFiles) {
   Generate(o_, WeeklyLayout(1));
   Move();
   EXPECT_LE(Cost(), 10);
+}
+
+// The upload itself adds 1 to these two costs.
+TEST_P(ReadCosts, AVerifiedShardMovesWithoutAJoin) {
+  BeginVerified();
+  Move();
+  ExpectVerdictWith("o");
+  EXPECT_LE(Cost(), 4.5);
+}
+
+TEST_P(ReadCosts, AVerifiedShardHealsWithOneReadOfEachCopy) {
+  BeginVerified();
+  CopyToDestination();
+  ExpectVerdictWith("s");
+  EXPECT_LE(Cost(), 2.5);
 }
 
 TEST_P(ReadCosts, AMoveUnderWrites) {

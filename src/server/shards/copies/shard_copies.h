@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -22,6 +23,7 @@
 #include "base/strong_id.h"
 #include "datanode/data_node_rpc.h"
 #include "datanode/handoff.h"
+#include "model/conditions/observation_commands.h"
 
 namespace almanac::server::copies {
 
@@ -59,6 +61,8 @@ enum class Outcome : std::uint8_t {
   /// The destination lacks more than `MergeOptions::missing_max` values, or rejected values with
   /// `partial write`. Only an upload can complete it.
   kNeedsUpload,
+  /// A round has stopped, because clients write to the source about as fast as it can merge.
+  kOutrun,
   /// Upload: the source has tombstones, which an upload would drop.
   kTombstones,
   /// Upload: the destination received the files, but did not take them in, for an unknown reason.
@@ -80,9 +84,10 @@ enum class Mode : std::uint8_t {
   kCompare,     ///< Writes nothing.
   kAddMissing,  ///< Writes the values that the destination lacks.
   kSourceWins,  ///< Also overwrites the values that differ.
-  /// Writes what the source has flushed since it was last read, without a comparison. It only
-  /// shortens the time in which queries lack points, and proves nothing. If this server has not
-  /// read the source yet, it acts as kAddMissing.
+  /// Writes what the source has flushed since the task last merged it into this destination,
+  /// without a comparison. If some of those flushes were compacted, or writing them takes long, it
+  /// compares the new files instead. It only shortens the time in which queries lack points, and
+  /// proves nothing. Without an earlier merge or upload, it acts as kAddMissing.
   kTail,
 };
 
@@ -107,6 +112,13 @@ struct MergeOptions {
   /// deleted since. If its node has read such a log, nothing is written, and missing values are
   /// kRefused.
   bool distrusts_log = false;
+  /// The merge is one of the *rounds* that precede a join, so the destination takes no other
+  /// writes. It reads only the source's files that are new since the last round, and ends with
+  /// kOutrun if writing their values takes nearly as long as they took to arrive.
+  bool is_round = false;
+  bool reads_whole = false;  ///< No file is assumed from an upload or an incremental scan.
+  /// From the shard's verdict. If both copies have one of these digests, they are not joined.
+  std::span<const model::VerifiedCopy> verified{};
 };
 
 /// The counts are complete only with kDone and kTypeConflict.
@@ -131,6 +143,11 @@ struct MergeReport {
   /// Why a node could not confirm a stream on which the counts rest; empty if each did. Such a
   /// result justifies no deletion, and does not show that replicas are equal.
   std::string unconfirmed{};
+  /// With `explains_missing`: the original has files that the task has not sent to the upload.
+  bool has_original_changed = false;
+  /// The files of the source and of the destination, without their `node`, if whole and confirmed
+  /// streams have shown no difference at all. Otherwise it is empty.
+  std::vector<model::VerifiedCopy> equal{};
 
   /// Each value of the source was in the destination's flushed files.
   [[nodiscard]] bool IsSettled() const {
@@ -144,6 +161,9 @@ struct UploadOptions {
   /// Shards that the destination owns in current and future groups. They are created first,
   /// because a node that creates a shard during an upload stops all its writes.
   std::vector<ShardIdentity> upcoming{};
+  /// The digest that the source probably has, if its blocks have passed their checksums. Checking
+  /// them takes a second stream, which the upload then opens only if the digest differs.
+  std::optional<std::uint64_t> checked_digest{};
 };
 
 struct UploadReport {

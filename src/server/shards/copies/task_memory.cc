@@ -12,6 +12,16 @@ constexpr std::size_t kFindingsMax = 16;
 
 }  // namespace
 
+std::size_t Delivery::CountSent(const KnownFiles& files) const {
+  const auto is_sent = [this](const KnownFile& file) { return contents.contains(file.content); };
+  return static_cast<std::size_t>(std::ranges::find_if_not(files, is_sent) - files.begin());
+}
+
+Delivery* TaskMemory::FindDelivery(const std::string& source, const std::string& destination) {
+  const auto found = deliveries.find({source, destination});
+  return found == deliveries.end() ? nullptr : &found->second;
+}
+
 void TaskMemory::Attach(KnownFile& file) const {
   for (const auto& [node, known] : files) {
     for (const KnownFile& other : known) {
@@ -53,6 +63,7 @@ std::size_t TaskMemory::CountContained(const KnownFiles& ours, const std::string
 
 void TaskMemory::Forget(const std::string& node) {
   files.erase(node);
+  std::erase_if(deliveries, [&](const auto& entry) { return entry.first.second == node; });
   std::erase_if(findings, [&](const Containment& finding) { return finding.node == node; });
 }
 
@@ -63,10 +74,10 @@ TaskMemory IdleTasks::Resume(Progress& progress, ShardId shard) {
 }
 
 void IdleTasks::Suspend(Progress& progress, TaskMemory memory) {
-  if (memory.files.empty()) return;
   const std::lock_guard lock(mutex_);
-  std::erase_if(idle_, [](const std::weak_ptr<TaskMemory>& task) { return task.expired(); });
   progress.memory = std::make_shared<TaskMemory>(std::move(memory));
+  if (progress.memory->files.empty()) return;
+  std::erase_if(idle_, [](const std::weak_ptr<TaskMemory>& task) { return task.expired(); });
   idle_.push_back(progress.memory);
 }
 

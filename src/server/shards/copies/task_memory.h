@@ -8,12 +8,14 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/digest.h"
@@ -31,10 +33,36 @@ struct Containment {
   std::map<tsm::FileName, Digest> within;
 };
 
+/// Where the next tail begins.
+struct TailMark {
+  std::uint64_t generation = 0;  ///< The last that the destination has.
+  std::int64_t since = 0;
+};
+
+/// What the task has sent from one copy to another, by uploads and merges. It proves nothing.
+struct Delivery {
+  TailMark mark;
+  std::set<Digest> contents;     ///< The source's files at the last upload or comparison.
+  std::int64_t known_until = 0;  ///< As in LastScan, for `contents`.
+  Instant read_at;               ///< The destination lacks what has reached the source since.
+  bool is_outrun = false;        ///< Too much has reached it for a tail.
+
+  /// Returns how many of the first `files` of the source have been sent.
+  [[nodiscard]] std::size_t CountSent(const KnownFiles& files) const;
+};
+
 struct TaskMemory {
   ShardId shard;
   std::map<std::string, KnownFiles> files{};  ///< Each node's files, from its last scan.
   std::deque<Containment> findings{};         ///< The newest first.
+  /// By source and destination.
+  std::map<std::pair<std::string, std::string>, Delivery> deliveries{};
+  /// The digests of two copies in which a join has found no difference, the lower one first.
+  std::set<std::pair<Digest, Digest>> equal_copies{};
+  std::set<Digest> checked{};  ///< The files whose blocks have all passed their checksums.
+
+  /// Null if nothing was sent.
+  [[nodiscard]] Delivery* FindDelivery(const std::string& source, const std::string& destination);
 
   /// Attaches to `file` the cached bytes and tombstones of any file with the same content, from any
   /// node.

@@ -54,11 +54,12 @@ std::string StepReplay::WhyDisksForbid() const {
                                           : "";
   }
   const model::OwnerDisks owners = OwnerDisks(job_.absent);
-  const std::string advice =
-      !OwnerDisks({}).sound.empty()
-          ? "start each owner that is down, and run `heal` first"
-          : "start it on its newest disk, or accept the loss with `give-up-shards " +
-                std::to_string(task_.shard.value()) + "`; then repeat the command";
+  const std::string advice = !OwnerDisks({}).sound.empty()
+                                 ? "start each owner that is down, and run `heal` first"
+                                 : "see docs/power_cuts.md after a power cut, start it on its "
+                                   "newest disk, or accept the loss with `give-up-shards " +
+                                       std::to_string(task_.shard.value()) +
+                                       "`; then repeat the command";
   for (const NodeId node : owners.old) {
     if (node != task_.replaced)
       return Address(node) + " runs on an old disk, which may hold deleted points; " + advice;

@@ -103,7 +103,8 @@ void StepReplay::UploadFromBestDonor() {
       HasHadPoints(cluster_, task_.shard)) {
     // The copy may only have failed to open. An empty owner would then hide its points.
     return RefuseUnlessDropped(
-        "the shard has had points, but no owner lists it; check the log of " +
+        "the shard has had points, but no owner lists it; after a power cut, see "
+        "docs/power_cuts.md; otherwise check the log of " +
         Address(task_.source) + " and restart it, or accept the loss with give-up-shards " +
         std::to_string(task_.shard.value()));
   }
@@ -155,37 +156,48 @@ bool StepReplay::Fits(std::uint64_t node_bytes) {
 }
 
 void StepReplay::CompleteUpload(NodeId donor) {
-  const NodeId target = task_.destination;
-  ShardOperation compare{Kind::kMerge, target, donor, Mode::kCompare, Purpose::kCheckUpload};
-  compare.is_provisional = true;
-  const ShardObservation* check = Ask(compare);
-  if (check == nullptr) return;
-  // The upload has values that the donor lacks: a DELETE ran meanwhile, and uploads carry no
-  // tombstones. The next attempt compares again, and deletes the upload.
-  if (check->merge.missing > 0) {
-    return WaitOrGiveUp(WaitCause::kTombstones,
-                        "points were deleted on " + Address(donor) + " during the copy",
-                        TaskResult::kRefused);
-  }
-  if (Ask({Kind::kMerge, donor, target, Mode::kSourceWins}) == nullptr ||
-      Ask({Kind::kMerge, donor, target, Mode::kTail}) == nullptr) {
-    return;
-  }
-  Join();
+  const ShardObservation* check = CheckUpload(donor);
+  if (!IsUploadSound(check) || (check->merge.has_original_changed && !TakeMergeTurn())) return;
+  const ShardObservation* first =
+      Ask({Kind::kMerge, donor, task_.destination, Mode::kSourceWins, Purpose::kRound});
+  if (first == nullptr) return;
+  // A copy that must wait for others has its rounds after that wait.
+  if (memory_.copies_ahead || IsInMove()) return Hold(TaskWait::kCopied);
+  const ShardObservation* last = RepeatMerge(donor, first);
+  if (last == nullptr) return;
+  if ((first->merge.written > 0 || IsLarge()) && !IsUploadSound(CheckUpload(donor))) return;
+  Join(SendTails(donor, last));
+}
+
+// Values that the donor lacks mean that a DELETE ran meanwhile, and uploads carry no tombstones.
+// The next attempt compares again, and deletes the upload.
+bool StepReplay::IsUploadSound(const ShardObservation* check) {
+  if (check == nullptr) return false;
+  if (check->merge.missing == 0) return true;
+  WaitOrGiveUp(WaitCause::kTombstones,
+               "points were deleted on " + Address(check->operation.target) + " during the copy",
+               TaskResult::kRefused);
+  return false;
 }
 
 // Merges the donor's newest values. The destination is now an owner and answers queries, so this
 // step never waits or retries; CatchUp() repeats whatever fails here.
 void StepReplay::Admit() {
-  if (Ask({Kind::kBarrier}, {Code::kFailed}) == nullptr) return;
-  for (const NodeId donor : DonorsWithFirst(memory_.donor)) {
-    const ShardObservation* tail =
-        Ask({Kind::kMerge, donor, task_.destination, Mode::kTail},
-            {Code::kUnlisted, Code::kUnflushed, Code::kNodeDown, Code::kFailed});
-    if (tail == nullptr) return;
-    if (tail->code == Code::kOk) break;
+  bool is_merged = false;
+  if (!memory_.is_inherited) {
+    if (Ask({Kind::kBarrier}, {Code::kFailed}) == nullptr) return;
+    for (const NodeId donor : DonorsWithFirst(memory_.donor)) {
+      const ShardObservation* tail =
+          Ask({Kind::kMerge, donor, task_.destination, Mode::kTail},
+              {Code::kUnlisted, Code::kUnflushed, Code::kNodeDown, Code::kFailed});
+      if (tail == nullptr) return;
+      is_merged = tail->code == Code::kOk;
+      if (is_merged) break;
+    }
   }
-  Advance(TaskStep::kCatchUp);
+  model::AdvanceTask command = Command(TaskStep::kCatchUp, std::nullopt);
+  command.is_behind = !is_merged && task_.missing_values > 0;
+  action_ = std::move(command);
 }
 
 // Merges the writes that were routed before the destination became an owner. It does not wait for
@@ -205,26 +217,28 @@ void StepReplay::CatchUp() {
   // A queue for the source never drains if the source's disk is full. So the wait is bounded, and
   // meanwhile a cheap merge of the newest values shows whether the source can still flush.
   const bool awaits_handoff = !why_incomplete.empty() && !IsOverdue(WaitCause::kNode);
-  Nodes donors = SourceFirst();
-  std::ranges::reverse(donors);
+  // An upload to the destination would block its listing, and every scan would read the whole copy.
+  if (IsLarge() && !TakeTurn(target)) return;
   const ShardObservation* unread = nullptr;
   Code of_source = Code::kUnlisted;
   bool is_any_listed = false;
   std::uint64_t missing = 0;
   std::uint64_t written = 0;
   std::string unconfirmed;
-  for (const NodeId donor : donors) {
+  for (const NodeId donor : DonorsWithFirst(memory_.donor)) {
     const Mode mode = donor != source  ? Mode::kAddMissing
                       : awaits_handoff ? Mode::kTail
                                        : Mode::kSourceWins;
-    const Purpose purpose = MayUploadAgainFrom(donor) ? Purpose::kMergeOrUpload : Purpose::kPlain;
+    // A large gap calls for other files, unless it may consist of the writes during the job.
+    const bool is_gap_old = unread == nullptr && why_incomplete.empty();
+    const Purpose purpose =
+        is_gap_old && MayUploadAgainFrom(donor) ? Purpose::kMergeOrUpload : Purpose::kPlain;
     const ShardObservation* pass =
         Ask({Kind::kMerge, donor, target, mode, purpose},
             {Code::kUnlisted, Code::kUnflushed, Code::kNodeDown, Code::kNeedsUpload});
     if (pass == nullptr) return;
     if (pass->code == Code::kNeedsUpload) {
-      return purpose == Purpose::kMergeOrUpload ? UploadAgainToDestination(donor)
-                                                : OnFailure(*pass);
+      return MayUploadAgainFrom(donor) ? UploadAgainToDestination(donor) : OnFailure(*pass);
     }
     if (donor == source) of_source = pass->code;
     if (pass->code != Code::kOk && pass->code != Code::kUnlisted) unread = pass;
@@ -283,7 +297,7 @@ void StepReplay::Leave(Code source, bool is_any_listed, const std::string& why_i
     Release(TaskResult::kUnknownCopy, "no owner lists the shard, so nothing was copied", replace);
   } else if (!why_incomplete.empty()) {
     Release(TaskResult::kDiffers, "the new replica may lack values: " + why_incomplete, replace);
-  } else {
+  } else if (Verify()) {
     Release(TaskResult::kDone, unconfirmed, replace);
   }
 }

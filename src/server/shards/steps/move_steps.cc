@@ -28,13 +28,22 @@ model::HoldTask StepReplay::HoldCommand(TaskWait to) const {
           .missing_values = task_.missing_values + memory_.written};
 }
 
-void StepReplay::Join() {
+void StepReplay::Hold(TaskWait to, Lag lag) {
+  model::HoldTask command = HoldCommand(to);
+  command.is_behind = lag == Lag::kBehind;
+  action_ = std::move(command);
+}
+
+void StepReplay::Join(Lag lag) {
+  if (lag == Lag::kInProgress) return;
   if (memory_.copies_ahead) return Hold(TaskWait::kCopied);
   if (IsInMove() && !(memory_.joins_alone && task_.wait != TaskWait::kNone)) {
-    return Hold(task_.wait == TaskWait::kNone ? TaskWait::kCopied : TaskWait::kReady);
+    return Hold(task_.wait == TaskWait::kNone ? TaskWait::kCopied : TaskWait::kReady, lag);
   }
-  Advance(TaskStep::kAdmit,
-          model::ChangeShardOwners{.shard = task_.shard, .add = task_.destination});
+  model::AdvanceTask command = Command(
+      TaskStep::kAdmit, model::ChangeShardOwners{.shard = task_.shard, .add = task_.destination});
+  command.is_behind = lag == Lag::kBehind;
+  action_ = std::move(command);
 }
 
 void StepReplay::Release(TaskResult outcome, std::string detail, Owners leave) {
@@ -54,8 +63,11 @@ void StepReplay::Release(TaskResult outcome, std::string detail, Owners leave) {
 void StepReplay::MergeWaitingCopy() {
   const NodeId target = task_.destination;
   if (Ask({Kind::kConfirm, target}) == nullptr) return;
+  const bool is_busy = task_.missing_values > 0;
+  if (is_busy && !TakeMergeTurn()) return;
   // A shard that had no points when the others were copied can have many by now.
-  const Purpose purpose = memory_.donor == NodeId() ? Purpose::kMergeOrUpload : Purpose::kPlain;
+  const Purpose purpose =
+      memory_.donor == NodeId() && !is_busy ? Purpose::kMergeOrUpload : Purpose::kRound;
   for (const NodeId donor : DonorsWithFirst(memory_.donor)) {
     const ShardObservation* pass = Ask({Kind::kMerge, donor, target, Mode::kSourceWins, purpose},
                                        {Code::kUnlisted, Code::kNeedsUpload});
@@ -64,13 +76,12 @@ void StepReplay::MergeWaitingCopy() {
       return purpose == Purpose::kMergeOrUpload ? Hold(TaskWait::kNone) : OnFailure(*pass);
     }
     if (pass->code == Code::kUnlisted) continue;
-    ShardOperation compare{Kind::kMerge, target, donor, Mode::kCompare, Purpose::kCheckUpload};
-    compare.is_provisional = true;
-    const ShardObservation* check = Ask(compare, {Code::kUnlisted});
+    const ShardObservation* last = RepeatMerge(donor, pass);
+    if (last == nullptr) return;
+    const ShardObservation* check = CheckUpload(donor, {Code::kUnlisted});
     if (check == nullptr) return;
     if (check->merge.missing > 0) return ReplaceWaitingCopy(donor);
-    if (Ask({Kind::kMerge, donor, target, Mode::kTail}) == nullptr) return;
-    break;
+    return Join(SendTails(donor, last));
   }
   Join();
 }
@@ -92,6 +103,13 @@ void StepReplay::JoinDatabase() {
   // After a pause or a change of leader, the waiting copies may be too old to answer queries, so
   // they must be merged again.
   if (!memory_.is_merged) return Hold(TaskWait::kCopied);
+  if (memory_.must_refresh || (memory_.joins_alone && memory_.is_busy)) {
+    const Nodes donors = DonorsWithFirst(memory_.donor);
+    Join(donors.empty() ? Lag::kShort : SendTails(donors.front(), nullptr));
+    // After a failure, a node may have missed a DELETE, which only the full merge checks.
+    if (std::holds_alternative<TaskRetry>(action_)) Hold(TaskWait::kCopied);
+    return;
+  }
   if (memory_.joins_alone) return Join();
   for (const NodeId node : DestinationsOfMove()) {
     const ShardObservation* seen = Ask({Kind::kConfirm, node}, {Code::kFailed, Code::kNodeDown});

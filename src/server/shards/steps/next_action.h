@@ -25,7 +25,8 @@
 //   step      owners  work
 //   kQueued   A       None.
 //   kClear    A       Check that B has no copy, and that no writes are queued for one.
-//   kCopy     A       Upload A's files to B, check them, and merge what A has received since.
+//   kCopy     A       Upload A's files to B, check them, and merge what A has received since,
+//                     in *rounds*, until a round is short (round_steps.cc).
 //   kAdmit    A, B    After a barrier, merge A's newest values, because B now answers queries.
 //   kCatchUp  A, B    After a barrier and the grace, merge until B lacks nothing.
 //   kRetire   B       After a barrier and the grace, wait until no writes are queued for A's copy.
@@ -77,7 +78,8 @@ struct ShardOperation {
     kHandoff,  ///< No data node has writes queued for the copy on `node`.
     kList,     ///< Whether `node` lists the shard.
     /// Reserves `node`: no other task uploads to it, deletes on it or makes it an owner. The turn
-    /// ends when the task waits, which also drops this observation and all later ones.
+    /// ends when the task waits, which also drops this observation and all later ones. It
+    /// also reserves `target`, if that is set.
     kTurn,
     kWindow,  ///< Deleting on `node` now cannot hide series (removal_window.h).
     kRank,    ///< Whether another owner's copy is a better one to upload than that on `node`.
@@ -92,6 +94,7 @@ struct ShardOperation {
     kIndexesAfterDeletion,
     kConfirm,   ///< `node` responds, and runs on its recorded disk.
     kIdentify,  ///< No owner apart from `node` runs on an unidentified disk.
+    kVerify,    ///< Verifies the shard (job_verdicts.h). It never fails.
   };
   /// Which nodes must respond to a barrier or to a check of the handoff queues.
   enum class Reach : std::uint8_t { kRunningNodes, kAllButAbsent, kAllNodes };
@@ -101,6 +104,7 @@ struct ShardOperation {
     kProof,          ///< Proves that the copy on `node` may be deleted. Also on that kRemove.
     kCheckUpload,    ///< Looks for values in the upload on `node` that its donor `target` lacks.
     kMergeOrUpload,  ///< Ends with kNeedsUpload if `target` lacks too much to merge.
+    kRound,          ///< See copies::MergeOptions::is_round.
   };
   Kind kind = Kind::kBarrier;
   NodeId node{};
@@ -116,6 +120,8 @@ struct ShardOperation {
   bool is_own_copy = false;
   bool distrusts_log = false;         ///< kMerge: see copies::MergeOptions.
   std::set<std::string> databases{};  ///< kIndexesAfterDeletion.
+  /// kTurn: also reserves merge-write-rate, so that no other busy shard has its rounds meanwhile.
+  bool takes_merge_turn = false;
   friend bool operator==(const ShardOperation&, const ShardOperation&) = default;
 };
 
@@ -149,6 +155,7 @@ struct ShardObservation {
   NodeId best{};                 ///< kRank.
   copies::MergeReport merge{};
   copies::IndexReport index{};  ///< kIndex.
+  Duration took{};
 };
 
 /// Why a task waits. Each cause has its own bound.
@@ -172,6 +179,13 @@ struct StepMemory {
   bool copies_ahead = false;
   /// At kReady: this leader has merged the waiting copy, and the job was not paused since.
   bool is_merged = false;
+  /// At kReady: that merge wrote values, so the copy falls behind while it waits.
+  bool is_busy = false;
+  /// At kReady: the driver asks for more rounds, because the database is about to join.
+  bool must_refresh = false;
+  unsigned refreshes = 0;
+  /// At kAdmit: an earlier leader began the step, so the newest values are long overdue.
+  bool is_inherited = false;
 
   // These outlast the step.
   unsigned replaced_copies = 0;  ///< How often a waiting copy had to be copied again.

@@ -52,7 +52,9 @@ void StepReplay::Retire() {
   const std::string loss = PossibleLoss(spare == Spare::kProven);
   if (task_.step == TaskStep::kDelete) {
     // kUnlisted: an earlier attempt deleted the copy, but did not commit the end of the task.
-    if (spare == Spare::kUnlisted || Delete(node, version)) Finish(TaskResult::kDone, loss);
+    if (spare == Spare::kUnlisted || (Delete(node, version) && Verify())) {
+      Finish(TaskResult::kDone, loss);
+    }
   } else if (spare == Spare::kProven) {
     Advance(TaskStep::kDelete);
   } else {
@@ -181,6 +183,11 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
     const ShardObservation* listed = List(node);
     if (listed == nullptr) return Spare::kInProgress;
     is_empty = listed->copy_bytes <= datanode::kBytesWithoutAPointMax;
+  }
+  // An upload to the new owner would block its listing, and Verify() would read its copy again.
+  const bool reserves_heir = IsLarge() && IsRetiring() && Owns(task_.destination);
+  if (reserves_heir && Ask({Kind::kTurn, node, task_.destination}) == nullptr) {
+    return Spare::kInProgress;
   }
   if (!(is_empty ? TakeTurn(node) : TakeTurnToDelete(node))) return Spare::kInProgress;
   merge.purpose = Purpose::kProof;

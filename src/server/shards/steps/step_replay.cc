@@ -55,8 +55,7 @@ void StepMemory::Add(ShardObservation observation) {
   written += last.merge.written;
   if (last.merge.has_created) created.insert(operation.target);
   if (operation.kind == Kind::kCreate && last.code == kOk) created.insert(operation.node);
-  if (operation.purpose == Purpose::kMergeOrUpload && last.code == kNeedsUpload)
-    fuller = operation.node;
+  if (last.code == kNeedsUpload) fuller = operation.node;
   if (operation.kind == Kind::kUpload) {
     if (last.code == kCut) ++cut_uploads;
     has_upload = last.code == kOk;
@@ -83,8 +82,12 @@ StepMemory StepMemory::After(model::TaskStep from, model::TaskStep to) && {
 
 StepMemory StepMemory::After(model::TaskWait from, model::TaskWait to) && {
   using model::TaskWait;
+  const bool has_written = written > 0;
+  const unsigned refreshes_so_far = from == to ? refreshes + 1 : 0;
   StepMemory next = std::move(*this).After(model::TaskStep::kCopy, model::TaskStep::kCopy);
-  next.is_merged = from == TaskWait::kCopied && to == TaskWait::kReady;
+  next.is_merged = from != TaskWait::kNone && to == TaskWait::kReady;
+  next.is_busy = has_written;
+  next.refreshes = refreshes_so_far;
   if (from == TaskWait::kCopied && to == TaskWait::kNone) ++next.replaced_copies;
   return next;
 }

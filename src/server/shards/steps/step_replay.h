@@ -51,6 +51,8 @@ class StepReplay {
   /// Gives a DROP, which also makes copies vanish, time to reach the metadata.
   void RefuseUnlessDropped(const std::string& why);
   void CompleteUpload(NodeId donor);
+  /// Whether the donor has every value of the upload, according to `check`, which may be null.
+  [[nodiscard]] bool IsUploadSound(const ShardObservation* check);
   void Admit();
   void CatchUp();
   /// `why_incomplete`: why the destination may lack values; empty if it does not. `unconfirmed` is
@@ -58,12 +60,25 @@ class StepReplay {
   void Leave(Code source, bool is_any_listed, const std::string& why_incomplete,
              const std::string& unconfirmed);
 
+  // round_steps.cc
+  /// What the destination lacks after the rounds. kBehind: writes have outrun them.
+  enum class Lag : std::uint8_t { kInProgress, kShort, kBehind };
+  /// Whether reading the shard takes long enough to justify more turns, and a verdict.
+  [[nodiscard]] bool IsLarge() const;
+  [[nodiscard]] bool TakeMergeTurn();
+  /// Follows the merge `first` with rounds that compare, and returns the last of them all.
+  [[nodiscard]] const ShardObservation* RepeatMerge(NodeId donor, const ShardObservation* first);
+  /// Looks for values in the destination's copy that the donor lacks.
+  [[nodiscard]] const ShardObservation* CheckUpload(NodeId donor, Codes accepted = {});
+  /// Sends the donor's newest flushes until that is quick. `merge` is the last round, or null.
+  [[nodiscard]] Lag SendTails(NodeId donor, const ShardObservation* merge);
+
   // move_steps.cc
   [[nodiscard]] bool IsInMove() const;
   [[nodiscard]] model::HoldTask HoldCommand(TaskWait to) const;
-  void Hold(TaskWait to) { action_ = HoldCommand(to); }
+  void Hold(TaskWait to, Lag lag = Lag::kShort);
   /// Makes the destination an owner. In a move, it waits for the other tasks instead.
-  void Join();
+  void Join(Lag lag = Lag::kShort);
   /// Applies `leave`, and ends with `outcome`, or retires the source if that is kNone. In a move,
   /// it waits for the other tasks instead.
   void Release(TaskResult outcome, std::string detail, Owners leave);
@@ -102,6 +117,8 @@ class StepReplay {
   /// A deletion can drop series from the indexes of the node's other shards (removal_window.h). If
   /// the action ends the job's last task on its source, this repairs those indexes first.
   void CheckIndexesBeforeFinish();
+  /// Verifies a large shard to which the task has added an owner, unless it takes writes.
+  [[nodiscard]] bool Verify();
 
   // repair_steps.cc
   struct ValueFindings {

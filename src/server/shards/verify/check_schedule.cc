@@ -60,6 +60,13 @@ bool IsHeldBack(const ReplicaCheck& check, const model::ShardVerdict* verdict) {
   });
 }
 
+/// Whether the verdict is newer than the census's listings, as that of a job can be. Only the next
+/// listings show whether the shard has changed.
+bool IsNewerThanListings(const ReplicaCheck& check, Instant now, WallTime wall) {
+  return !check.verified.empty() && check.compared_at <= wall.unix_nanos &&
+         check.compared_at > wall.unix_nanos - Duration(now - check.listed_at).count();
+}
+
 /// An index can be emptied or rebuilt while its node is stopped, which changes no listing.
 bool MayHaveNewIndex(const CensusReport& report, const model::Shard& shard,
                      const model::ShardVerdict& verdict) {
@@ -115,7 +122,10 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
         check.owners.back().has_queue = queued.contains({shard.id, owner.node_id});
         check.listed_at = std::min(check.listed_at, node->listing->asked_at);
       }
-      if (verdict != nullptr) check.compared_at = verdict->compared_at;
+      if (verdict != nullptr) {
+        check.compared_at = verdict->compared_at;
+        check.verified = verdict->copies;
+      }
       check.disks_as_of = model::DisksAsOf(cluster);
       check.may_check_index = cluster.feature_level() >= model::FeatureLevel::kDiskEpochs;
       check.has_lost_log = std::ranges::any_of(check.owners, [&](const CheckedOwner& owner) {
@@ -193,6 +203,7 @@ DueChecks CheckSchedule::Due(const model::Cluster& cluster, const CensusReport& 
     check.is_at_rest = IsAtRest(check, watch, wall);
     ++(check.is_at_rest ? due.at_rest : due.busy);
     auto urgency = UrgencyOf(check, watch, verdict, now);
+    if (IsNewerThanListings(check, now, wall)) urgency.reset();
     if (urgency && IsHeldBack(check, verdict)) {
       urgency.reset();
       // Only statistics show that the queue has drained, and the census may not be reading them.

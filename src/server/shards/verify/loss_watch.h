@@ -14,7 +14,7 @@
 #include <optional>
 
 #include "base/clock.h"
-#include "server/shards/verify/replica_check.h"
+#include "server/shards/replica_check.h"
 
 namespace almanac::server {
 

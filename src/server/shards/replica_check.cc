@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/verify/replica_check.h"
+#include "server/shards/replica_check.h"
 
 #include <algorithm>
 #include <map>
@@ -13,6 +13,31 @@ namespace {
 /// Counting stops at several percent of a shard's values, so that an emptied copy is reported soon.
 constexpr std::uint64_t kCountedValuesMin = 100'000;
 constexpr std::uint64_t kShardBytesPerCountedValue = 8;
+
+/// Collects the owners' digests from the comparisons of pairs.
+class EqualCopies {
+ public:
+  void Add(NodeId source, NodeId destination, const copies::MergeReport& report) {
+    is_exact_ = is_exact_ && !report.equal.empty() && Put(source, report.equal.front()) &&
+                Put(destination, report.equal.back());
+  }
+  /// Empty unless every pair was equal, and no copy has changed between its comparisons.
+  [[nodiscard]] std::vector<model::VerifiedCopy> all() const {
+    return is_exact_ ? copies_ : std::vector<model::VerifiedCopy>();
+  }
+
+ private:
+  bool Put(NodeId node, model::VerifiedCopy copy) {
+    copy.node = node;
+    const auto known = std::ranges::find(copies_, node, &model::VerifiedCopy::node);
+    if (known != copies_.end()) return std::exchange(*known, copy).digest == copy.digest;
+    copies_.push_back(copy);
+    return true;
+  }
+
+  std::vector<model::VerifiedCopy> copies_;
+  bool is_exact_ = true;
+};
 
 /// Adds the owners whose index lacks series. False if a node failed or `stop` was triggered.
 bool FindUnindexed(const ReplicaCheck& check, copies::ShardCopies& copies,
@@ -60,10 +85,13 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
           check.urgency == CheckUrgency::kSuspect || (check.is_at_rest && check.compared_at != 0),
       .missing_max = std::max(kCountedValuesMin, check.largest() / kShardBytesPerCountedValue),
       .counts_surplus = true,
-      .since = check.listed_at};
+      .since = check.listed_at,
+      .reads_whole = check.is_at_rest,
+      .verified = check.verified};
   model::ShardVerdict verdict{
       .shard = check.shard.id, .listings = check.listings, .disks_as_of = check.disks_as_of};
   std::map<NodeId, std::uint64_t> missing;
+  EqualCopies equal;
   const std::size_t count = check.owners.size();
   std::set<std::pair<std::size_t, std::size_t>> counted;  // Counted by the reverse comparison.
   const auto note = [&](std::size_t owner, std::uint64_t values) {
@@ -85,6 +113,7 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
       if (report.outcome == Outcome::kRetry || report.outcome == Outcome::kStopped) {
         return std::nullopt;
       }
+      equal.Add(check.owners[from].id, check.owners[to].id, report);
       if (report.outcome == Outcome::kSourceUnlisted) continue;
       if (report.outcome != Outcome::kDone && report.outcome != Outcome::kNeedsUpload) {
         verdict.problem = report.reason;
@@ -104,6 +133,7 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
   const bool checks_index = check.may_check_index && missing.empty() && verdict.problem.empty() &&
                             (check.is_at_rest || check.urgency == CheckUrgency::kSuspect);
   if (checks_index && !FindUnindexed(check, copies, progress, stop, &verdict)) return std::nullopt;
+  if (check.is_at_rest && verdict.is_clean()) verdict.copies = equal.all();
   return verdict;
 }
 

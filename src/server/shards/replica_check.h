@@ -54,6 +54,7 @@ struct ReplicaCheck {
   Instant due_since{};
   bool may_check_index = false;  ///< Every server can store such a finding.
   bool has_lost_log = false;     ///< An owner has lost unflushed writes since the last verdict.
+  std::vector<model::VerifiedCopy> verified{};  ///< From its last verdict.
 
   [[nodiscard]] std::uint64_t largest() const;
   [[nodiscard]] std::uint64_t smallest() const;

@@ -1,0 +1,149 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The merges around a join, and the digests that spare a comparison.
+#include <gtest/gtest.h>
+
+#include "testing/kits/file_copies_test_kit.h"
+#include "tsm/copy_digest.h"
+
+namespace almanac::server::copies {
+namespace {
+
+class Rounds : public FileCopiesTest {
+ protected:
+  Rounds() {
+    client_clock_ = &nodes_.clock;
+    Restart(TinyLimits());
+    Fill(s_, Integers(key_, 0, 500));
+    EXPECT_EQ(Upload().outcome, Outcome::kDone);
+  }
+  /// Each write request then takes three seconds.
+  void SlowDownWrites() {
+    d_.on_write = [this] { nodes_.clock.Advance(std::chrono::seconds(3)); };
+  }
+
+  const std::string key_ = "m#!~#v";
+  const MergeOptions round_{.mode = Mode::kSourceWins, .is_round = true};
+};
+
+TEST_F(Rounds, ATailSendsCompactedFlushesButNoOldValue) {
+  Fill(s_, Integers(key_, 500, 10));
+  ASSERT_EQ(Merge({.mode = Mode::kTail}).written, 10U);
+  Fill(s_, Integers(key_, 510, 10)).Compact(2);
+  // The destination has joined, and gets an overwrite before the source does.
+  d_.copy->Write(Integers(key_, 505, 1, 2));
+  EXPECT_EQ(Merge({.mode = Mode::kTail}).written, 10U);
+  s_.copy->Write(Integers(key_, 505, 1, 2));
+  EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
+}
+
+TEST_F(Rounds, EachDestinationHasItsOwnTail) {
+  MemoryNode& other = nodes_["o"];
+  Progress other_task;
+  ASSERT_EQ(copies_->Upload({shard_, "s", "o"}, {}, other_task, {}).outcome, Outcome::kDone);
+  Fill(s_, Integers(key_, 500, 10));
+  EXPECT_EQ(Merge({.mode = Mode::kTail}).written, 10U);
+  EXPECT_EQ(copies_->Merge({shard_, "s", "o"}, {.mode = Mode::kTail}, other_task, {}).written, 10U);
+  EXPECT_EQ(other.copy->Values(), s_.copy->Values());
+}
+
+TEST_F(Rounds, OnlyOneRoundReadsALargeCompactedFile) {
+  Fill(s_, Integers(key_, 500, 10)).Compact();
+  ASSERT_EQ(Merge(round_).written, 10U);
+  Fill(s_, Integers(key_, 505, 10, 2));
+  progress_.bytes_read = 0;
+  EXPECT_EQ(Merge(round_).written, 10U);
+  EXPECT_LT(progress_.bytes_read, s_.copy->FileBytes() / 2);
+  EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
+}
+
+TEST_F(Rounds, ARoundEndsIfItsValuesArrivedFaster) {
+  SlowDownWrites();
+  Fill(s_, Integers(key_, 500, 2000));
+  nodes_.clock.Advance(std::chrono::seconds(10));
+  EXPECT_TRUE(CheckUpload().has_original_changed);
+  const MergeReport outrun = Merge(round_);
+  EXPECT_EQ(outrun.outcome, Outcome::kOutrun);
+  EXPECT_EQ(outrun.written + Merge({.mode = Mode::kTail}).written, 2000U);
+  EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
+  EXPECT_FALSE(CheckUpload().has_original_changed);
+}
+
+TEST_F(Rounds, ARoundSendsAllFilesThatTheUploadHasLeftOut) {
+  ASSERT_TRUE(copies_->Remove("d", shard_.id, {}));
+  s_.copy->Delete(key_, {0, 0});
+  ASSERT_EQ(Upload({.omits_tombstoned = true}).outcome, Outcome::kDone);
+  SlowDownWrites();
+  EXPECT_EQ(Merge(round_).outcome, Outcome::kDone);
+  EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
+}
+
+TEST_F(Rounds, ALongTailDoesNotBringBackADeletedValue) {
+  Fill(s_, Integers(key_, 500, 12'000));
+  d_.on_write = [this, is_first = true]() mutable {
+    if (!std::exchange(is_first, false)) return;
+    nodes_.clock.Advance(std::chrono::seconds(6));
+    s_.copy->Delete(key_, {5600, 20'000});
+  };
+  EXPECT_EQ(Merge({.mode = Mode::kTail}).outcome, Outcome::kDone);
+  EXPECT_TRUE(d_.copy->Values() == s_.copy->Values());
+}
+
+/// Two equal copies that are cut differently.
+class VerifiedFiles : public FileCopiesTest {
+ protected:
+  VerifiedFiles() {
+    Restart(TinyLimits());
+    Fill(s_, Integers("m#!~#v", 0, 500));
+    Fill(d_, Integers("m#!~#v", 0, 200));
+    Fill(d_, Integers("m#!~#v", 200, 300));
+  }
+  std::vector<model::VerifiedCopy> Verify() {
+    auto equal = Merge({.mode = Mode::kCompare, .counts_surplus = true, .reads_whole = true}).equal;
+    Restart(TinyLimits());
+    return equal;
+  }
+};
+
+TEST_F(VerifiedFiles, AProofJoinsAgainAfterADelete) {
+  const auto verified = Verify();
+  ASSERT_EQ(verified.size(), 2U);
+  d_.copy->Delete("m#!~#v", {7, 7});
+  EXPECT_EQ(Merge({.mode = Mode::kCompare, .is_proof = true, .verified = verified}).missing, 1U);
+}
+
+TEST_F(VerifiedFiles, DamageSinceTheVerdictIsFound) {
+  const auto verified = Verify();
+  ASSERT_TRUE(verified.at(0).is_checked && verified.at(1).is_checked);
+  s_.copy->files.begin()->second.bytes[20] ^= 1;
+  EXPECT_EQ(Merge({.is_proof = true, .verified = verified}).outcome, Outcome::kRefused);
+  ASSERT_TRUE(copies_->Remove("d", shard_.id, {}));
+  EXPECT_EQ(Upload({.checked_digest = verified[0].digest}).outcome, Outcome::kRefused);
+}
+
+TEST_F(VerifiedFiles, AConflictOrAnExcusedValueGivesNoDigests) {
+  Fill(s_, Integers("m#!~#v", 500, 1));
+  d_.after_stream = [this] { d_.copy->Write(Integers("m#!~#v", 500, 1)); };
+  EXPECT_TRUE(Verify().empty());
+  d_.after_stream = nullptr;
+  EXPECT_EQ(Verify().size(), 2U);
+  Fill(s_, Integers("m#!~#v", 500, 1, 2));
+  EXPECT_TRUE(Verify().empty());
+}
+
+TEST_F(VerifiedFiles, IdenticalFilesAreEqualButUnchecked) {
+  d_.copy->files = s_.copy->files;
+  EXPECT_FALSE(Verify().at(0).is_checked);
+}
+
+TEST(FileDigest, DoesNotDependOnThePieces) {
+  const std::string bytes(5000, 'x');
+  tsm::FileDigest digest;
+  digest.Add(bytes.substr(0, 7));
+  digest.Add(bytes.substr(7));
+  EXPECT_EQ(digest.Finish(), DigestOf(bytes));
+}
+
+}  // namespace
+}  // namespace almanac::server::copies

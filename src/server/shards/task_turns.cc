@@ -1,0 +1,77 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// How the driver lets tasks take turns: on data nodes, at merging, and before a database joins.
+#include <algorithm>
+#include <utility>
+
+#include "server/shards/job_driver.h"
+
+namespace almanac::server {
+namespace {
+
+/// How long a busy copy may wait between its last round and the join of its database.
+constexpr std::chrono::seconds kReadyAgeMax{1};
+constexpr unsigned kRefreshesMax = 8;
+
+}  // namespace
+
+// Listings need the turn too, because they block during an upload.
+JobDriver::Turns JobDriver::TurnsOf(const ShardOperation& operation) {
+  using enum ShardOperation::Kind;
+  if (operation.kind == kUpload) return {operation.target};
+  if (operation.kind == kList || operation.kind == kRemove ||
+      operation.kind == kIndexesAfterDeletion) {
+    return {operation.node};
+  }
+  if (operation.kind != kTurn) return {};
+  Turns turns{operation.node};
+  if (operation.target != NodeId()) turns.insert(operation.target);
+  if (operation.takes_merge_turn) turns.insert(kMergeTurn);
+  return turns;
+}
+
+bool JobDriver::AreFree(const Turns& turns) const {
+  return std::ranges::none_of(turns, [this](NodeId turn) { return turns_.contains(turn); });
+}
+
+bool JobDriver::TakeTurns(ActiveTask& active, Turns turns) {
+  if (std::ranges::includes(active.turns, turns)) return true;
+  ReleaseTurns(active);
+  if (AreFree(turns)) {
+    turns_.insert(turns.begin(), turns.end());
+    active.turns = std::move(turns);
+    active.awaited_turns.clear();
+    return true;
+  }
+  if (active.awaited_turns != turns) active.awaited_since = env_.clock.Now();
+  active.awaited_turns = std::move(turns);
+  return false;
+}
+
+void JobDriver::ReleaseTurns(ActiveTask& active) {
+  for (const NodeId turn : std::exchange(active.turns, {})) turns_.erase(turn);
+}
+
+bool JobDriver::AwaitsRefresh(const TaskInCluster& at) {
+  std::vector<ActiveTask*> busy;
+  bool is_stale = false;
+  const auto end = active_tasks_.lower_bound({at.job.id.Next(), 0});
+  for (auto entry = active_tasks_.lower_bound({at.job.id, 0}); entry != end; ++entry) {
+    const model::ShardTask& task = *at.job.tasks.at(entry->first.second);
+    if (task.move != at.task().move || task.wait != model::TaskWait::kReady || !IsAtGate(task)) {
+      continue;
+    }
+    ActiveTask& active = *entry->second;
+    if (active.is_working || active.memory.must_refresh) return true;
+    if (!active.memory.is_busy || task.is_behind || active.memory.refreshes >= kRefreshesMax) {
+      continue;
+    }
+    busy.push_back(&active);
+    is_stale = is_stale || env_.clock.Now() - active.wait_began > kReadyAgeMax;
+  }
+  for (ActiveTask* active : busy) active->memory.must_refresh = is_stale;
+  return is_stale;
+}
+
+}  // namespace almanac::server

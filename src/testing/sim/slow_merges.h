@@ -1,0 +1,68 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The time that merges take in a ShardWorld whose shards are large.
+//
+// Layer: testing/sim.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <stop_token>
+#include <string>
+#include <tuple>
+
+#include "base/random.h"
+#include "datanode/throttle.h"
+#include "server/shards/copies/shard_copies.h"
+#include "testing/sim/sim_data_node.h"
+
+namespace almanac::testing::sim {
+
+class SlowMerges {
+ public:
+  /// All merges together write one value in this time. With 0, merges are not slow.
+  Duration value_time{};
+  /// The chance that a round meets a compacted file, and the time that it needs to read one.
+  double compaction_chance = 0;
+  Duration compacted_file_time{};
+  unsigned rounds = 0;
+
+  void NoteRead(const server::copies::Pair& pair, Instant now) { ReadAt(pair) = now; }
+
+  /// Lets the time pass in which a merge writes `points`, which it has just read. If a round is
+  /// outrun, this removes the unwritten points and returns false.
+  bool Write(const server::copies::Pair& pair, bool is_round, PointSet& points, const Clock& clock,
+             Random& random, const std::stop_token& stop) {
+    const auto pause = [&](Duration time) {
+      return datanode::PauseUnlessStopped(clock, time, stop).has_value();
+    };
+    const Instant began = clock.Now();
+    if (is_round) ++rounds;
+    if (is_round && random.Chance(compaction_chance)) pause(compacted_file_time);
+    const Instant deadline =
+        clock.Now() + std::max<Duration>((began - ReadAt(pair)) / 10 * 9, std::chrono::seconds(5));
+    ++writing_;
+    auto next = points.begin();
+    while (next != points.end() && !(is_round && clock.Now() > deadline) &&
+           pause(value_time * writing_)) {
+      ++next;
+    }
+    --writing_;
+    const bool is_complete = next == points.end();
+    points.erase(next, points.end());
+    if (is_complete) NoteRead(pair, began);
+    return is_complete;
+  }
+
+ private:
+  Instant& ReadAt(const server::copies::Pair& pair) {
+    return read_at_[{pair.shard.id, pair.source, pair.destination}];
+  }
+
+  std::map<std::tuple<ShardId, std::string, std::string>, Instant> read_at_;
+  unsigned writing_ = 0;
+};
+
+}  // namespace almanac::testing::sim
