@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import functools
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -77,6 +78,24 @@ def move(site: Site) -> None:
         raise pc.ClusterError("the source still has the shard")
 
 
+def verify_again(site: Site) -> None:
+    """`status` may still rest on the earlier owners' listings, so this first waits for the new owner's."""
+    size = rf'almanac_data_node_bytes{{.*"{site.nodes[2].tcp}".*}} (\S+)'
+
+    def is_listed() -> bool:
+        found = re.search(size, pc.request(site.cluster.nodes[0].http, "GET", "/metrics")[2].decode())
+        return found is not None and float(found[1]) > 10**6
+    pc.wait_for("the leader has listed the new copy", is_listed, PATIENCE_SECONDS, 0.2)
+    verify(site)
+
+
+def heal(site: Site) -> None:
+    site.nodes[1].kill()
+    pc.wait_for("heal has a plan", lambda: site.cluster.ctl("heal", site.nodes[1].tcp, "-dry-run").returncode == 0,
+                60, 0.5)
+    site.must("heal", site.nodes[1].tcp, "-y", "-wait", "1h")
+
+
 def backup(site: Site) -> None:
     site.must("backup", *site.tls_flags, os.path.join(site.cluster.root, "backup"))
 
@@ -87,6 +106,8 @@ class Row:
     replicas: tuple[Replica, Replica]
     goal: float
     has_writes: bool = False
+    #: The shard is verified before and after the work.
+    is_verified: bool = False
 
 
 ROWS = {
@@ -99,6 +120,9 @@ ROWS = {
     "move-different": Row(move, (Replica(1), Replica(2)), 10),
     "move-writes": Row(move, (Replica(1), Replica(2)), 13, has_writes=True),
     "backup-writes": Row(backup, (Replica(1), Replica(2)), 6, has_writes=True),
+    "move-verified": Row(move, (Replica(1), Replica(2)), 5.5, is_verified=True),
+    "heal-verified": Row(heal, (Replica(1), Replica(2)), 3.5, is_verified=True),
+    "backup-verified": Row(backup, (Replica(1), Replica(2)), 1.5, is_verified=True),
 }
 
 
@@ -119,7 +143,7 @@ def started_site(options: argparse.Namespace, program: data_node.Program, copies
     """One meta server, which has not read the shard, and three data nodes with default settings."""
     with pc.Cluster(options.bin, 1) as cluster:
         server, files = cluster.nodes[0], make_certificate(cluster.root) if options.tls else None
-        server.environment["INFLUXDB_SHARDS_MOVE_GRACE"] = f"{GRACE_SECONDS}s"
+        server.environment["INFLUXDB_SHARDS_MOVE_GRACE"] = f"{options.grace}s"
         server.environment["INFLUXDB_SHARDS_VERIFY_INTERVAL"] = "0s"
         if files:
             server.settings = {"data-use-tls": True, "https-ca-certificate": files[0]}
@@ -141,6 +165,7 @@ def started_site(options: argparse.Namespace, program: data_node.Program, copies
             if verifies:
                 server.stop()
                 del server.environment["INFLUXDB_SHARDS_VERIFY_INTERVAL"]
+                server.environment["INFLUXDB_SHARDS_VERIFY_RATE"] = "0"
             yield site
         finally:
             for node in nodes:
@@ -167,7 +192,7 @@ def late_writes(node: data_node.DataNode, times: list[int]) -> contextlib.Abstra
 
 def expect_complete(site: Site, values: int) -> None:
     for node in site.nodes:
-        if site.shard in node.shards():
+        if node.alive() and site.shard in node.shards():
             (counts,) = node.query("SELECT count(*) FROM cpu", DATABASE, timeout=PATIENCE_SECONDS)
             if (counted := sum(count for name, count in counts.items() if name.startswith("count_"))) != values:
                 raise pc.ClusterError(f"{node.name} has {counted} of {values} values")
@@ -176,9 +201,13 @@ def expect_complete(site: Site, values: int) -> None:
 def measure(name: str, row: Row, site: Site) -> None:
     size = site.nodes[0].shards()[site.shard]["size"]
     server, times = site.cluster.nodes[0], list[int]()
+    nodes = site.nodes[::2] if row.work is heal else site.nodes
+    if row.is_verified:
+        server.start()
+        verify(site)
 
     def totals() -> list[float]:
-        return [sum(process_number(node, "io", "rchar") for node in site.nodes), sum(map(cpu_seconds, site.nodes)),
+        return [sum(process_number(node, "io", "rchar") for node in nodes), sum(map(cpu_seconds, nodes)),
                 cpu_seconds(server) if server.alive() else 0, time.monotonic()]
 
     with late_writes(site.nodes[1], times) if row.has_writes else contextlib.nullcontext():
@@ -187,12 +216,14 @@ def measure(name: str, row: Row, site: Site) -> None:
         if not server.alive():
             server.start()
         row.work(site)
+        if row.is_verified and row.work is not backup:
+            verify_again(site)
         read, nodes_cpu, leader_cpu, seconds = (now - then for now, then in zip(totals(), before, strict=True))
     peak = process_number(server, "status", "VmHWM") / 1024
     print(f"{name:17}{size / 1e6:6.0f} MB {seconds:6.1f} s; CPU: leader {leader_cpu:5.1f} s, nodes {nodes_cpu:5.1f} s; "
           f"peak {peak:3.0f} MB; read {read / size:5.2f}x; goals {MEMORY_GOAL_MB} MB and {row.goal}x:",
           verdict(read / size <= row.goal and peak <= MEMORY_GOAL_MB), flush=True)
-    if row.work in (repair, move):
+    if row.work in (repair, move, heal):
         expect_complete(site, site.values[0] + WRITTEN_SERIES * len(times))
 
 
@@ -203,6 +234,7 @@ def main() -> None:
     parser.add_argument("-only", choices=ROWS, nargs="+", default=list(ROWS), metavar="ROW")
     parser.add_argument("-tls", action="store_true", help="use TLS for port 8088")
     parser.add_argument("-index", choices=("inmem", "tsi1"), default="inmem")
+    parser.add_argument("-grace", type=float, default=GRACE_SECONDS, help="move-grace, in seconds")
     options = parser.parse_args()
     program = data_node.real_program()
     if program is None:
@@ -215,7 +247,7 @@ def main() -> None:
             for name in options.only:
                 row, series = ROWS[name], megabytes * 10**6 // SERIES_BYTES
                 copies = [generate(options.bin, root, series, replica) for replica in row.replicas]
-                with started_site(options, program, copies, row.work is verify) as site:
+                with started_site(options, program, copies, row.work is verify or row.is_verified) as site:
                     measure(name, row, site)
 
 

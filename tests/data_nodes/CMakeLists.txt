@@ -76,6 +76,9 @@ almanac_data_node_test(struck_jobs_test 900 long)
 almanac_data_node_test(two_disks_test 600 long)
 
 # jobs/
+# The fake cannot count a range of time.
+almanac_scenario(real_nodes_busy_moves_test busy_moves_test 3600 "real-nodes;long" --nodes real BelowHalfTheRate)
+almanac_scenario(real_nodes_large_moves_test busy_moves_test 3600 "real-nodes;long" --nodes real LikeTenGigabytes)
 almanac_data_node_test(deletes_test 900 long)
 almanac_data_node_test(hung_delete_test 1200 long)
 almanac_data_node_test(job_routes_test 120)
@@ -167,6 +170,7 @@ endfunction()
 almanac_gateway_test(fake_nodes_gateways_test gateways_test 240 cluster Reads)
 almanac_gateway_test(fake_nodes_gateway_changes_test gateways_test 400 "cluster;long"
                      NewLeader TwoReturns UnknownQueues Reports)
+almanac_gateway_test(real_nodes_outrun_moves_test busy_moves_test 1800 "real-nodes;long" --nodes real AboveTheRate)
 almanac_gateway_test(real_nodes_gateways_test gateways_test 400 "real-nodes;long" --nodes real)
 foreach(name answers_test moving_answers_test)
   almanac_gateway_test(real_nodes_gateway_${name} ${name} 2400 "real-nodes;long" BehindGateways --nodes real)
