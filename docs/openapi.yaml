@@ -642,11 +642,17 @@ paths:
           description: Adds the key `files`.
           schema: {type: boolean, default: false}
           example: true
+        - name: verdicts
+          in: query
+          description: Adds the key `verdicts`. A follower redirects such a request to the leader.
+          schema: {type: boolean, default: false}
+          example: true
       responses:
         "200":
           description: As this server sees it.
           headers: *answered
           content: {application/json: {schema: {$ref: "#/components/schemas/ShardHealth"}}}
+        "307": {$ref: "#/components/responses/ToLeader"}
         "400": {$ref: "#/components/responses/Error"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Denied"}
@@ -1812,10 +1818,14 @@ components:
         shards-failed: {type: integer}
         shards-cancelled: {type: integer}
         shards-running: {type: integer, description: The tasks that have begun and not finished.}
-        percent: {type: integer, description: "0 to 100. A running task counts by its step; 100 only when every task has finished."}
+        percent: {type: integer, description: "0 to 100. A running task counts by its step and its bytes; 100 only when every task has finished."}
         bytes: {type: integer}
         bytes-done: {type: integer}
         seconds-left: {type: [integer, "null"], description: "An estimate; null until a task has succeeded, and while the job is blocked."}
+        bytes-advanced: {type: integer, description: "The bytes that this leader has read for the job, without those that failing attempts keep repeating."}
+        bytes-per-second: {type: [integer, "null"], description: "The average rate of the job's reads; null while it reads nothing."}
+        transfer-seconds-left: {type: [integer, "null"], description: "An estimate for the remaining reads, without waits; null while the job reads nothing."}
+        uploads-to: {type: array, items: {type: integer}, description: The ids of the data nodes that are receiving an upload of this job.}
         clears-strays: {type: boolean, description: Its first task merges or deletes a copy on a node that does not own it.}
         waiting: {type: string, description: What the first running task does or waits for.}
         next-offset: {type: [integer, "null"]}
@@ -1938,6 +1948,26 @@ components:
               started: {type: integer, description: "When the process that the lists describe started, in Unix nanoseconds; 0 before the first record."}
               flushed: {type: array, items: {type: integer}}
               unloaded: {type: array, items: {type: integer}, description: Those that this process has opened without their files.}
+        verdicts:
+          type: array
+          description: The comparisons that a backup may reuse if the listings and the digests still match. It is filled from feature level 11 on.
+          items:
+            type: object
+            required: [shard, listings, copies]
+            additionalProperties: false
+            properties:
+              shard: {type: integer}
+              listings: {type: string, description: "A 64-bit hash of the owners' listings, in decimal."}
+              copies:
+                type: array
+                description: One for each owner, in the order of the metadata.
+                items:
+                  type: object
+                  required: [node, digest]
+                  additionalProperties: false
+                  properties:
+                    node: {type: integer}
+                    digest: {type: string, description: "A 64-bit hash of the copy's files and tombstones, in decimal."}
         total: {type: integer}
         under-replicated: {type: integer}
         unavailable: {type: integer}

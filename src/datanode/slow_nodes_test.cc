@@ -96,6 +96,10 @@ class SlowNode : public ::testing::Test, public Dialer {
       has_copy_ = true;
       *response = dn::EncodeAnswer(dn::WriteShardAnswer{});
     }
+    if (type == dn::RecordType::kRemoveShard) {
+      *response = dn::EncodeAnswer(type, {});
+      return removal_time_;
+    }
     if (type != dn::RecordType::kBackupShard) return latency_;
     ++backups_;
     if (!has_copy_) return latency_;
@@ -154,6 +158,7 @@ class SlowNode : public ::testing::Test, public Dialer {
   Duration flush_time_{};
   Duration piece_time_ = seconds(1);
   Duration indexing_time_{};
+  Duration removal_time_{};
   std::vector<tsm::FileName> files_;
   std::size_t file_bytes_ = 0;
   std::function<void()> on_backup_;
@@ -204,6 +209,26 @@ TEST_F(SlowNode, ANodeThatHangsAfterAnUploadIsNamedWithinTwoMinutes) {
   EXPECT_EQ(uploaded.error().code, ErrorCode::kUnknownOutcome);
   EXPECT_THAT(uploaded.error().message, HasSubstr("data node d has not opened shard 7"));
   EXPECT_LT(queue_.elapsed(), seconds(120));
+}
+
+TEST_F(SlowNode, OnlyACutForStalledWritesHasItsOwnCode) {
+  is_locked_ = true;
+  EXPECT_EQ(Upload().error().code, ErrorCode::kExhausted);
+  is_locked_ = false;
+  Pause(seconds(2), std::chrono::hours(1));
+  EXPECT_EQ(Upload().error().code, ErrorCode::kTimeout);
+}
+
+TEST_F(SlowNode, TheDeadlineOfARemovalGrowsWithTheSeries) {
+  const auto remove = [this](int minutes, std::uint64_t series) {
+    removal_time_ = std::chrono::minutes(minutes);
+    return Run([&] { return client_.EnsureRemoved("d", kSlowShard, series); });
+  };
+  EXPECT_TRUE(remove(7, 0));
+  EXPECT_TRUE(remove(70, 1'000'000));
+  EXPECT_FALSE(remove(70, 1000));
+  EXPECT_EQ(TimeForSeries(std::numeric_limits<std::uint64_t>::max(), seconds(1)),
+            std::chrono::hours(24));
 }
 
 TEST_F(SlowNode, AnUploadFailsIfTheShardOpensWithoutItsFiles) {

@@ -137,6 +137,7 @@ class Console(unittest.TestCase):
                 self.assertEqual(cluster.leader().get_json("/jobs")["jobs"], [])
                 cluster.must("rebalance", "-y")
                 page.wait_text('[aria-label="Jobs"] tbody tr', "1 rebalance", "running", "0 of", "under way")
+                page.wait_text('[aria-label="Jobs"] tbody tr', " B/s", "left for transfers")
                 page.click(".tabs a", "Jobs")
                 page.wait_text('[aria-label="Job 1"]', "jobs pause 1", third.tcp)
                 self.assertNotIn("queued", str(page.texts('[aria-label="Job 1"]')))

@@ -17,7 +17,8 @@ import {
 /**
  * @typedef {{id: number, kind: string, state: string, created: string, finished: string | null, shards: number,
  *            'shards-done': number, 'shards-failed': number, bytes: number, 'bytes-done': number,
- *            'seconds-left': number | null, waiting: string, 'shards-running'?: number, percent?: number}} Job
+ *            'seconds-left': number | null, waiting: string, 'shards-running'?: number, percent?: number,
+ *            'bytes-per-second'?: number | null, 'transfer-seconds-left'?: number | null}} Job
  */
 /** @typedef {{tcpAddr: string, state: string, shards: number, bytes: number, 'shards-after': number, 'bytes-after': number}} Usage */
 /**
@@ -36,6 +37,13 @@ const TASK_FILTERS = {
 /** @type {(job: Job) => number} A leader of an older release counts only finished tasks. */
 const percentOf = (job) => job.percent || Math.floor(100 * job['shards-done'] / (job.shards || 1));
 
+/** @type {(job: Job) => Child} The longer of the two estimates, as influxd-ctl shows it. */
+const timeLeft = (job) => {
+  const [whole, transfers] = [job['seconds-left'], job['transfer-seconds-left'] || 0];
+  if (transfers > (whole || 0)) return h('div', {}, `about ${span(transfers)} left for transfers`);
+  return whole !== null && `, about ${span(whole)} left`;
+};
+
 /** @type {(jobs: Job[]) => HTMLElement} */
 export const jobsTable = (jobs) => table(['Job', 'State', 'Progress', 'Started (UTC)', 'Now'], jobs.map((job) => [
   h('a.nowrap', { href: linkTo('jobs', { id: job.id }) }, `${job.id} ${job.kind}`),
@@ -46,7 +54,7 @@ export const jobsTable = (jobs) => table(['Job', 'State', 'Progress', 'Started (
       Boolean(job['shards-running']) && `, ${count(job['shards-running'] || 0)} under way`,
       job['shards-failed'] > 0 && `, ${count(job['shards-failed'])} failed`),
     h('div.muted.nowrap', {}, !job.finished && job['bytes-done'] > 0 && `${bytes(job['bytes-done'])} of `, bytes(job.bytes),
-      job['seconds-left'] !== null && `, about ${span(job['seconds-left'])} left`)],
+      Boolean(job['bytes-per-second']) && `, ${bytes(job['bytes-per-second'] || 0)}/s`, timeLeft(job))],
   h('span.nowrap', {}, utc(job.created)),
   job.finished ? h('span.muted', {}, `ended ${utc(job.finished)}`) : name(job.waiting),
 ]), 'No jobs. Moves, heals, drains and repairs appear here.');

@@ -52,6 +52,15 @@ bool HasJobEnded(const boost::json::object& job) {
 
 }  // namespace
 
+bool AdvanceWatch::HasAdvanced(const boost::json::object& job) {
+  const std::uint64_t mark = http::JsonNumber(job, "bytes-advanced") +
+                             http::JsonNumber(job, "shards-done") +
+                             http::JsonNumber(job, "shards-failed");
+  // A new leader counts the bytes from zero, so the mark can also fall.
+  std::uint64_t& last = marks_.try_emplace(http::JsonNumber(job, "id"), mark).first->second;
+  return std::exchange(last, mark) != mark;
+}
+
 JobClient::JobClient(Invocation& invocation)
     : invocation_(invocation),
       leader_(invocation, {.patience = kLeaderPatience, .is_transient = IsTransientJobFailure}) {}
@@ -106,6 +115,15 @@ tl::expected<std::map<ShardId, std::uint64_t>, CommandError> JobClient::FindHold
   return holders;
 }
 
+bool JobClient::IsUploadingTo(NodeId node) {
+  const JsonReply list = Get("/jobs");
+  return list &&
+         std::ranges::any_of(
+             http::JsonObjects(*list, "jobs"), [node](const boost::json::object& job) {
+               return std::ranges::count(http::JsonNumbers(job, "uploads-to"), node.value()) > 0;
+             });
+}
+
 JsonReply JobClient::Await(const Watch& watch) {
   const Environment& environment = invocation_.environment();
   const std::string id = std::to_string(watch.job);
@@ -114,6 +132,8 @@ JsonReply JobClient::Await(const Watch& watch) {
   question.is_probe = true;
   JsonReply job;
   Progress progress{.text = "Job " + id};
+  AdvanceWatch advance;
+  Instant since = environment.clock.Now();
   const auto poll = [&] {
     const Answer answer = leader_.Attempt(question);
     if (!answer && IsTransientJobFailure(answer.error())) {
@@ -122,18 +142,22 @@ JsonReply JobClient::Await(const Watch& watch) {
       job = ReplyOf(invocation_, answer);
       if (!job || HasJobEnded(*job) || (watch.is_over && watch.is_over(*job))) return true;
       progress = ProgressOfJob(*job);
+      if (watch.waits_while_advancing && advance.HasAdvanced(*job)) since = environment.clock.Now();
     }
     report.Show(progress);
     return false;
   };
-  const Instant now = environment.clock.Now();
-  const Deadline deadline = now + std::min<Duration>(watch.patience, Instant::max() - now);
-  if (PollUntil(environment.clock, deadline, kJobPollInterval, poll)) return job;
-  return NewError(
-      CommandError{false,
-                   "job " + id + " has not finished after " + FormatGoDuration(watch.patience) +
-                       (progress.activity.empty() ? "" : " (" + progress.activity + ")"),
-                   "it continues; run: " + invocation_.RunHere("jobs show " + id)});
+  for (Instant began = Instant::min(); std::exchange(began, since) != since;) {
+    const Deadline deadline = since + std::min<Duration>(watch.patience, Instant::max() - since);
+    if (PollUntil(environment.clock, deadline, kJobPollInterval, poll)) return job;
+  }
+  return NewError(CommandError{
+      false,
+      "job " + id +
+          (watch.waits_while_advancing ? " has not advanced for " : " has not finished after ") +
+          FormatGoDuration(watch.patience) +
+          (progress.activity.empty() ? "" : " (" + progress.activity + ")"),
+      "it continues; run: " + invocation_.RunHere("jobs show " + id)});
 }
 
 }  // namespace almanac::ctl

@@ -32,6 +32,16 @@ inline constexpr std::size_t kPageMax = 10'000;
   return std::to_string(http::JsonNumber(object, key));
 }
 
+/// Notices the progress of jobs in the responses of successive polls.
+class AdvanceWatch {
+ public:
+  /// Whether the job has read new bytes or finished a shard since the last call for it.
+  [[nodiscard]] bool HasAdvanced(const boost::json::object& job);
+
+ private:
+  std::map<std::uint64_t, std::uint64_t> marks_;  ///< By the job's id.
+};
+
 /// Thread-compatible.
 class JobClient {
  public:
@@ -52,6 +62,9 @@ class JobClient {
   [[nodiscard]] tl::expected<std::map<ShardId, std::uint64_t>, CommandError> FindHolders(
       const std::set<ShardId>& shards);
 
+  /// Whether a job is uploading to the node. False if the leader does not say.
+  [[nodiscard]] bool IsUploadingTo(NodeId node);
+
   /// Polls the job, with `query` added, and prints its progress until `is_over` holds. Fails after
   /// `patience`.
   struct Watch {
@@ -59,8 +72,9 @@ class JobClient {
     Duration patience{};
     std::string query = "limit=0";
     std::function<bool(const boost::json::object&)> is_over =
-        nullptr;               ///< Null: the job has ended.
-    bool uses_stderr = false;  ///< For the progress, where standard output is a table.
+        nullptr;                         ///< Null: the job has ended.
+    bool uses_stderr = false;            ///< For the progress, where standard output is a table.
+    bool waits_while_advancing = false;  ///< `patience` limits only the time without progress.
   };
   [[nodiscard]] JsonReply Await(const Watch& watch);
 

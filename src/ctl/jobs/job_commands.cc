@@ -202,7 +202,10 @@ CommandResult ShowEntropy(JobClient& client, const CommandFlags& flags, FormFiel
   JsonReply result;
   if (const std::uint64_t job = http::JsonNumber(*plan, "job"); job != 0) {
     const Duration patience = flags.wait > Duration::zero() ? flags.wait : kComparePatience;
-    result = client.Await({.job = job, .patience = patience, .uses_stderr = true});
+    result = client.Await({.job = job,
+                           .patience = patience,
+                           .uses_stderr = true,
+                           .waits_while_advancing = flags.wait == Duration::zero()});
     if (result) result = client.GetJob(job, "notable", kEveryTask);
     if (!result) return tl::unexpected(result.error());
     (*plan)["result"] = *result;

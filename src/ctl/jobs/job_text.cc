@@ -140,12 +140,21 @@ std::string UnderWayText(const boost::json::object& job) {
   return count == 0 ? "" : ", " + std::to_string(count) + " under way";
 }
 
+std::string RateText(const boost::json::object& job) {
+  return JsonNumber(job, "bytes-per-second") == 0 ? ""
+                                                  : ", " + SizeText(job, "bytes-per-second") + "/s";
+}
+
+/// The estimate from the finished tasks includes the waits, but comes late and can overlook a large
+/// shard. So the time for the transfers is shown if it is longer.
 std::string TimeLeftText(const boost::json::object& job) {
-  std::uint64_t left = std::min(JsonNumber(job, "seconds-left"), kSecondsLeftMax);
+  const std::uint64_t whole = JsonNumber(job, "seconds-left");
+  const std::uint64_t transfers = JsonNumber(job, "transfer-seconds-left");
+  std::uint64_t left = std::min(std::max(whole, transfers), kSecondsLeftMax);
   if (left == 0) return "";
   if (left > 120) left -= left % 60;
   return ", about " + FormatGoDuration(std::chrono::seconds(static_cast<std::int64_t>(left))) +
-         " left";
+         (transfers > whole ? " left for transfers" : " left");
 }
 
 std::string ShardsCell(const boost::json::object& job) {
@@ -199,16 +208,18 @@ std::string ProgressText(const boost::json::object& job) {
     const std::uint64_t count = JsonNumber(job, std::string("shards-") + outcome);
     if (count > 0) text += ", " + std::to_string(count) + " " + outcome;
   }
-  return text + TimeLeftText(job);
+  return text + RateText(job) + TimeLeftText(job);
 }
 
 Progress ProgressOfJob(const boost::json::object& job) {
   const std::uint64_t percent = JobPercent(job);
   const std::uint64_t failed = JsonNumber(job, "shards-failed");
+  const std::string rate = RateText(job);
   return {percent, ProgressText(job),
           std::to_string(percent) + "% of steps; " + NumberText(job, "shards-done") + " of " +
-              NumberText(job, "shards") + " done" + UnderWayText(job) +
-              (failed == 0 ? "" : ", " + std::to_string(failed) + " failed") + TimeLeftText(job),
+              NumberText(job, "shards") + " done" + (rate.empty() ? UnderWayText(job) : "") +
+              (failed == 0 ? "" : ", " + std::to_string(failed) + " failed") + rate +
+              TimeLeftText(job),
           JsonText(job, "waiting")};
 }
 

@@ -106,7 +106,8 @@ CommandResult AwaitEarlierStrayJobs(JobClient& client, const CommandFlags& flags
     const JsonReply ended =
         client.Await({.job = http::JsonNumber(job, "id"),
                       .patience = flags.wait > Duration::zero() ? flags.wait : kStrayJobPatience,
-                      .uses_stderr = true});
+                      .uses_stderr = true,
+                      .waits_while_advancing = flags.wait == Duration::zero()});
     if (!ended) return tl::unexpected(ended.error());
   }
   return {};

@@ -12,7 +12,9 @@
 #include <optional>
 
 #include "base/clock.h"
+#include "base/transfer_estimate.h"
 #include "model/jobs/shard_jobs.h"
+#include "server/shards/job_transfers.h"
 
 namespace almanac::server {
 
@@ -22,13 +24,19 @@ struct JobAdvance {
 };
 
 /// Linear in the number of unfinished tasks.
-[[nodiscard]] JobAdvance AdvanceOf(const model::ShardJob& job);
+[[nodiscard]] JobAdvance AdvanceOf(const model::ShardJob& job, const JobTransfers& transfers = {});
 
 /// The size of the finished tasks, without those that failed or were cancelled.
 [[nodiscard]] std::uint64_t BytesDone(const model::ShardJob& job);
 
 /// Estimates a running job's remaining time from its successful and its running tasks. Returns
 /// nothing until one has succeeded, because a refused task ends much sooner than one that works.
-[[nodiscard]] std::optional<std::uint64_t> SecondsLeft(const model::ShardJob& job, WallTime now);
+[[nodiscard]] std::optional<std::uint64_t> SecondsLeft(const model::ShardJob& job, WallTime now,
+                                                       const JobTransfers& transfers = {});
+
+/// The job's average rate of reading, and the time for the reads that remain, without any waits.
+/// Returns nothing unless the job is reading.
+[[nodiscard]] std::optional<TransferEstimate> EstimateTransfers(const model::ShardJob& job,
+                                                                const JobTransfers& transfers);
 
 }  // namespace almanac::server

@@ -71,5 +71,32 @@ TEST(JobAdvance, TasksThatWaitSideBySideShortenTheTimeLeft) {
             26U);
 }
 
+TEST(JobAdvance, BytesGiveAPercentageARateAndTheTimeLeft) {
+  std::vector<model::Ref<model::ShardTask>> tasks;
+  tasks.emplace_back(model::ShardTask{.kind = model::TaskKind::kMove,
+                                      .destination = NodeId(2),
+                                      .bytes = 1000,
+                                      .step = TaskStep::kCopy});
+  const model::ShardJob job{.tasks = model::ShardTasks::FromVector(std::move(tasks))};
+  JobTransfers transfers;
+  Instant now;
+  const auto run = [&](int seconds, std::uint64_t rate) {
+    for (int i = 0; i < seconds; ++i) {
+      transfers.timer.Sample(transfers.bytes_read += rate, now += std::chrono::seconds(1));
+    }
+    transfers.tasks[0] = {TaskStep::kCopy, transfers.bytes_read};
+    return EstimateTransfers(job, transfers).value_or(TransferEstimate());
+  };
+  EXPECT_EQ(run(60, 0).bytes_per_second, 0U);
+  EXPECT_EQ(run(5, 100).bytes_per_second, 100U) << "the wait does not count";
+  EXPECT_EQ(AdvanceOf(job, transfers).percent, 22U);
+  EXPECT_EQ(run(0, 0).time_left.count(), 5 + 10 + 20);
+  transfers.costs[TaskStep::kRetire] = {.shard_bytes = 3000, .bytes_read = 18000};
+  EXPECT_EQ(run(0, 0).time_left.count(), 5 + 10 + 50) << "earlier proofs have read more";
+  EXPECT_EQ(run(20, 100).time_left.count(), 10 + 50);
+  EXPECT_EQ(AdvanceOf(job, transfers).percent, 45U);
+  EXPECT_EQ(run(5, 0).bytes_per_second, 0U);
+}
+
 }  // namespace
 }  // namespace almanac::server

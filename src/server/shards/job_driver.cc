@@ -93,6 +93,7 @@ void JobDriver::Tick() {
     return model::FindJob(*cluster, entry.first) == nullptr;
   };
   std::erase_if(first_seen_, is_of_forgotten_job);
+  std::erase_if(transfers_, is_of_forgotten_job);
   std::erase_if(split_by_refills_, is_of_forgotten_job);
   std::erase_if(phase_starts_, [&](const auto& entry) {
     const model::ShardJob* job = model::FindJob(*cluster, std::get<0>(entry.first));
@@ -111,6 +112,7 @@ void JobDriver::BeginTerm(std::optional<std::pair<model::GroupId, Term>> term) {
   for (const auto& [key, active] : active_tasks_) active->stop.request_stop();
   active_tasks_.clear();
   first_seen_.clear();
+  transfers_.clear();
   phase_starts_.clear();
   std::exchange(term_stop_, std::stop_source()).request_stop();
   term_ = term;
@@ -124,6 +126,7 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
                          std::vector<DueTask>& due) {
   if (model::HasEnded(job.state)) return;
   first_seen_.try_emplace(job.id, env_.clock.Now());
+  SampleTransfers(job.id);
   auto slots = static_cast<std::uint64_t>(std::count_if(
       active_tasks_.lower_bound({job.id, 0}), active_tasks_.lower_bound({job.id.Next(), 0}),
       [](const auto& entry) { return entry.second->holds_slot(); }));
@@ -291,7 +294,7 @@ JobDriver::ActiveTaskPtr JobDriver::ActivateTask(const TaskInCluster& at) {
   auto active = std::make_shared<ActiveTask>();
   active->io = io_;
   active->circumstances = CircumstancesOf(at);
-  active->step = task.step;
+  active->step = active->metered_step = task.step;
   active->wait = task.wait;
   active->step_began = now;
   active->freshness = {now, at.cluster.index(), first_seen_[at.job.id]};
@@ -329,6 +332,7 @@ bool JobDriver::IsDue(const TaskInCluster& at, ActiveTask& active) {
   if (std::exchange(active.is_interrupted, false)) {
     active.memory.seen.clear();
     active.memory.waited.clear();
+    if (!active.memory.has_upload) active.step_bytes = {};
     active.memory.is_merged = false;
     active.freshness.since = now;
     active.due_at = Instant();

@@ -25,6 +25,7 @@
 #include "model/jobs/shard_jobs.h"
 #include "server/shards/delayed_deletion.h"
 #include "server/shards/job_measurements.h"
+#include "server/shards/job_transfers.h"
 #include "server/shards/shard_io.h"
 #include "server/shards/task_gates.h"
 
@@ -45,6 +46,8 @@ class JobDriver {
   [[nodiscard]] std::map<std::size_t, std::string> Activity(model::JobId id) const;
   /// Whether the job makes no progress: a task keeps failing, or no task can begin.
   [[nodiscard]] bool IsBlocked(model::JobId id) const;
+  /// What this leader has read for the job. Empty on a follower.
+  [[nodiscard]] JobTransfers Transfers(model::JobId id) const;
   [[nodiscard]] std::vector<DelayedDeletion> DelayedDeletions() const;
   [[nodiscard]] JobMeasurements measurements() const;
   /// Whether a task uploads to `node`, which then blocks requests for its listing and statistics.
@@ -89,6 +92,8 @@ class JobDriver {
     std::optional<DelayedDeletion> delayed_deletion;
     std::string activity;
     copies::Progress progress;  ///< Of the current operation.
+    StepBytes step_bytes;       ///< Of the earlier operations of `metered_step`.
+    model::TaskStep metered_step = model::TaskStep::kQueued;
 
     /// Whether the task counts towards its job's limit, ShardsConfig::concurrent_shards.
     [[nodiscard]] bool holds_slot() const { return !is_waiting && !is_gated; }
@@ -162,6 +167,15 @@ class JobDriver {
   [[nodiscard]] std::optional<Duration> Retry(const TaskInCluster& at, ActiveTask& active,
                                               TaskRetry retry);
 
+  // task_meters.cc. The first three need mutex_.
+  void SampleTransfers(model::JobId id);
+  /// Moves the counters of the operation that has just ended to the totals.
+  void MeterOperation(const TaskInCluster& at, ActiveTask& active);
+  void MeterStep(const TaskInCluster& at, ActiveTask& active);
+  /// Ends a failed attempt. Returns true if it must not use up the task's patience, because the
+  /// task has advanced, or waits for one that advances.
+  [[nodiscard]] bool ExcuseFailure(const TaskInCluster& at, ActiveTask& active, WaitCause cause);
+
   [[nodiscard]] Duration GraceOf(const model::ShardJob& job) const;
   /// The step kAdmit runs even in a paused job, because queries lack points until it ends.
   [[nodiscard]] static bool IsPaused(const TaskInCluster& at);
@@ -190,6 +204,7 @@ class JobDriver {
   Instant sweep_at_;
   Instant retry_logged_at_;
   JobMeasurements measurements_;
+  std::map<model::JobId, JobTransfers> transfers_;  ///< Without the running operations.
 
   WorkerPool pool_;
 };

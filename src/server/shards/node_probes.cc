@@ -181,6 +181,12 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
   Instant newest = freshness.since;
   Instant idle_from = freshness.since;
   for (const model::Node& node : at.cluster.public_state().data_nodes->nodes) {
+    const bool may_wait =
+        IsNeeded(at, operation.reach, node.id) && at.task().result == model::TaskResult::kNone;
+    if (may_wait && AwaitsUpload(node.id, /*has_failed=*/false) &&
+        !env_.nodes.Knows(ProbedReport::kStatistics, node.tcp_address, freshness.since)) {
+      return {.code = ProbeCode::kNotYet, .pause = kRecheckPauseMax};
+    }
     if (const auto why = WhyNotAsk(ProbedReport::kStatistics, node, freshness.since,
                                    freshness.queues_spacing, stop)) {
       if (why->code == ProbeCode::kNotYet || IsNeeded(at, operation.reach, node.id)) return *why;
@@ -189,6 +195,10 @@ ShardObservation NodeProbes::Handoff(const TaskInCluster& at, const ShardOperati
     const auto read = env_.nodes.Read(node.tcp_address, freshness.since, stop);
     if (!read) return Probed(ProbeCode::kFailed, read.error().message);
     const datanode::HandoffQueues* found = &read->value->handoff;
+    if (may_wait && found->state == State::kUnreachable &&
+        AwaitsUpload(node.id, /*has_failed=*/true)) {
+      return {.code = ProbeCode::kNotYet, .pause = kRecheckPauseMax};
+    }
     newest = std::max(newest, read->asked_at);
     idle_from = std::max(idle_from, IdleFrom(node.id, *found, read->asked_at, freshness.since));
     if (found->HasQueueFor(operation.node, at.task().shard)) {
@@ -252,6 +262,28 @@ ShardObservation NodeProbes::List(const model::Node& node, ShardId shard, Instan
     return Probed(ProbeCode::kFailed, subject + held->second.error);
   }
   return {.copy_bytes = held->second.size_bytes};
+}
+
+bool NodeProbes::AwaitsUpload(NodeId node, bool has_failed) {
+  const std::lock_guard lock(mutex_);
+  NodeNotes& notes = notes_[node];
+  if (has_failed && notes.is_receiving) notes.is_upload_awaited = true;
+  return notes.is_upload_awaited;
+}
+
+void NodeProbes::BeginUpload(NodeId node) {
+  const std::lock_guard lock(mutex_);
+  notes_[node].is_receiving = true;
+}
+
+void NodeProbes::EndUpload(const model::Node& node, const std::stop_token& stop) {
+  // The observer keeps the response, or the failure, for the waiting tasks.
+  if (AwaitsUpload(node.id, /*has_failed=*/false)) {
+    static_cast<void>(env_.nodes.Read(node.tcp_address, datanode::kNow, stop));
+  }
+  const std::lock_guard lock(mutex_);
+  NodeNotes& notes = notes_[node.id];
+  notes.is_receiving = notes.is_upload_awaited = false;
 }
 
 void NodeProbes::CountUpload(NodeId node, std::uint64_t bytes) {

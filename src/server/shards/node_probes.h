@@ -64,6 +64,10 @@ class NodeProbes {
                                          Freshness& freshness, const std::stop_token& stop);
   [[nodiscard]] ShardObservation List(const model::Node& node, ShardId shard, Instant since,
                                       const std::stop_token& stop);
+  /// A node shows no statistics during an upload, so a Handoff() that needs them waits for its end.
+  /// EndUpload() then reads them, before the next upload to the node can begin.
+  void BeginUpload(NodeId node);
+  void EndUpload(const model::Node& node, const std::stop_token& stop);
   /// Adds uploaded bytes to the node's total size, until its next listing includes them.
   void CountUpload(NodeId node, std::uint64_t bytes);
 
@@ -90,6 +94,8 @@ class NodeProbes {
     std::set<Instant> idle_at;           ///< For IdleFrom().
     Instant listed_at = Instant::min();  ///< Of the listing that `bytes` starts from.
     std::uint64_t bytes = 0;             ///< With the uploads since.
+    bool is_receiving = false;
+    bool is_upload_awaited = false;
   };
 
   /// kNotYet if the task must wait for a new report, and a failure if the node is down.
@@ -97,6 +103,8 @@ class NodeProbes {
                                                           const model::Node& node, Instant since,
                                                           Duration spacing,
                                                           const std::stop_token& stop);
+  /// Whether the node's statistics are blocked by an upload. `has_failed`: a read has just failed.
+  [[nodiscard]] bool AwaitsUpload(NodeId node, bool has_failed);
   /// Notes a response about the node's queues. Returns the earliest time after `since` from which
   /// all such responses have shown no queue; `asked_at` if this one shows any.
   [[nodiscard]] Instant IdleFrom(NodeId node, const datanode::HandoffQueues& found,

@@ -300,12 +300,14 @@ ShardObservation ShardIo::Upload(const Request& request) {
   if (auto down = DownNode(request, false)) return *down;
   if (auto fenced = Fence(at); fenced.code != OperationCode::kOk) return fenced;
   const auto census = env_.census();
+  probes_.BeginUpload(target.id);
   const copies::UploadReport report = env_.copies.Upload(
       {IdentityOfTask(at), request.node.tcp_address, target.tcp_address},
       {request.operation.omits_tombstoned,
        UpcomingShards(at.cluster, target.id, census->TimeOn(target.id, env_.clock.WallNow())),
        CheckedDigestOf(at, *census, request.node.id)},
       request.progress, request.stop);
+  probes_.EndUpload(target, request.stop);
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   if (report.outcome == copies::Outcome::kDone) {
     probes_.CountUpload(target.id, report.bytes);

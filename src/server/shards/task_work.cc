@@ -99,6 +99,7 @@ void JobDriver::BeginStep(const TaskInCluster& at, ActiveTask& active) {
       active.freshness.index = BarrierIndexOf(at);
     }
     JobMeasurements::Step& measured = measurements_.steps[ended];
+    MeterStep(at, active);
     ++measured.completed;
     measured.time += now - std::exchange(active.step_began, now);
   }
@@ -174,9 +175,7 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, ActiveTask& 
   active.worked += env_.clock.Now() - began;
   lock.lock();
   active.is_blocked = active.IsBlocked();  // Before the progress is reset.
-  measurements_.bytes_read += active.progress.bytes_read.exchange(0);
-  measurements_.bytes_uploaded += active.progress.bytes_uploaded.exchange(0);
-  measurements_.values_written += active.progress.values_written.exchange(0);
+  MeterOperation(at, active);
   if (FindTurn(memory.seen) == memory.seen.end() && active.step != model::TaskStep::kAdmit) {
     ReleaseTurns(active);
   }
@@ -200,6 +199,7 @@ std::optional<Duration> JobDriver::Retry(const TaskInCluster& at, ActiveTask& ac
     ++active.memory.rounds;
     return std::nullopt;
   }
+  const bool is_excused = ExcuseFailure(at, active, retry.cause);
   // The pause grows with the attempt's duration, so that retries cannot keep a node busy.
   const Duration patience =
       NodePatience(config_.move_grace) +
@@ -207,8 +207,9 @@ std::optional<Duration> JobDriver::Retry(const TaskInCluster& at, ActiveTask& ac
   const Duration share = patience / kAttemptsMin / 2;
   const Duration pause =
       std::max(kFirstTaskBackOff * (1U << std::min(active.retries, kTaskBackOffDoublingsMax)),
-               at.task().result == model::TaskResult::kNone ? std::min(worked, share) : Duration());
-  active.memory.waited[retry.cause] += std::min(worked, share) + pause;
+               at.task().result == model::TaskResult::kNone && !is_excused ? std::min(worked, share)
+                                                                           : Duration());
+  active.memory.waited[retry.cause] += is_excused ? Duration() : std::min(worked, share) + pause;
   ++active.retries;
   const std::lock_guard lock(mutex_);
   ++measurements_.steps[active.step].retries;

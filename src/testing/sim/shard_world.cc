@@ -419,7 +419,9 @@ server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair
   if (!files.deleted.empty()) files.points.clear();
   most_copies_into_one_node = std::max(most_copies_into_one_node, ++target->incoming_copies);
   Wait(upload_time_min + upload_time_max / 100 * static_cast<int>(1 + random_.Below(100)), stop);
+  const auto outcome = during_upload ? during_upload(progress) : kDone;
   --target->incoming_copies;
+  if (outcome != kDone) return {outcome, "the upload was interrupted"};
   if (target->is_full) return {kNoSpace, "no space left on device"};
   if (target->rejects_uploads) return {kNotAccepted, "the node did not take the files in"};
   if (target->returned_at != starts.second) return {kRetry, "connection reset"};

@@ -109,6 +109,8 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   std::function<void()> on_uploaded;
   Duration upload_time_min{};
   SlowMerges slow;
+  /// Runs in the middle of each upload, which continues if it returns kDone.
+  std::function<server::copies::Outcome(server::copies::Progress&)> during_upload;
 
   Result<bool> KnowsDatabase(const std::string& node, const std::string& database,
                              std::stop_token stop) override;

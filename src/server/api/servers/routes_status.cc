@@ -21,6 +21,8 @@
 #include "server/health/shard_reasons.h"
 #include "server/placement/capacity.h"
 #include "server/shards/job_advance.h"
+#include "server/shards/job_driver.h"
+#include "server/shards/orders/job_starter.h"
 #include "server/shards/verify/verifier.h"
 #include "store/execute_and_wait.h"
 
@@ -100,11 +102,11 @@ boost::json::object StatusShardsJson(const CensusReport& census, const ClusterSt
           {"verified_percent", status.verified_percent}};
 }
 
-boost::json::array StatusJobsJson(const model::Cluster& cluster) {
+boost::json::array StatusJobsJson(const model::Cluster& cluster, const JobDriver& driver) {
   boost::json::array out;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     if (model::HasEnded(job->state)) continue;
-    const JobAdvance advance = AdvanceOf(*job);
+    const JobAdvance advance = AdvanceOf(*job, driver.Transfers(job->id));
     out.push_back(boost::json::object{{"id", job->id.value()},
                                       {"name", job->description},
                                       {"state", std::string(model::Name(job->state))},
@@ -169,7 +171,7 @@ void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
       {"data_nodes", StatusNodesJson(facts)},
       {"shards", StatusShardsJson(*facts.health.census, status)},
       {"verification", call->context().data.verifier.is_enabled() ? "on" : "off"},
-      {"jobs", StatusJobsJson(*facts.cluster)},
+      {"jobs", StatusJobsJson(*facts.cluster, call->context().jobs.starter.driver())},
       {"survives", boost::json::object{{"servers", status.spare_servers},
                                        {"data_nodes", status.spare_data_nodes}}},
       {"open_restores", StatusRestoresJson(facts)}};

@@ -163,10 +163,15 @@ boost::json::object PlanJson(const ShardOrder& order, const PlannedJob& planned,
 }
 
 boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& activity,
-                            bool is_blocked, WallTime now) {
+                            const JobTransfers& transfers, bool is_blocked, WallTime now) {
   const model::JobProgress& progress = job.progress();
-  const JobAdvance advance = AdvanceOf(job);
-  const std::optional<std::uint64_t> left = is_blocked ? std::nullopt : SecondsLeft(job, now);
+  const JobAdvance advance = AdvanceOf(job, transfers);
+  const std::optional<std::uint64_t> left =
+      is_blocked ? std::nullopt : SecondsLeft(job, now, transfers);
+  boost::json::array receivers;
+  for (const auto& [position, task] : transfers.tasks) {
+    if (task.uploaded > 0) receivers.emplace_back(job.tasks.at(position)->destination.value());
+  }
   boost::json::object out = {
       {"id", job.id.value()},
       {"kind", model::Name(job.kind)},
@@ -183,9 +188,17 @@ boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& acti
       {"bytes", progress.bytes},
       {"bytes-done", BytesDone(job)},
       {"seconds-left", left ? boost::json::value(*left) : boost::json::value()},
+      {"bytes-advanced", transfers.new_bytes},
+      {"bytes-per-second", nullptr},
+      {"transfer-seconds-left", nullptr},
+      {"uploads-to", std::move(receivers)},
       {"clears-strays", ClearsStrays(job)},
       {"waiting", WaitingText(job, activity)}};
   if (model::HasEnded(job.state)) out["finished"] = WholeSeconds(job.advanced_at);
+  if (const auto estimate = EstimateTransfers(job, transfers); estimate && !is_blocked) {
+    out["bytes-per-second"] = estimate->bytes_per_second;
+    out["transfer-seconds-left"] = estimate->time_left.count();
+  }
   return out;
 }
 
@@ -206,10 +219,12 @@ void AddTasksJson(const model::Cluster& cluster, const model::ShardJob& job,
   (*out)["next-offset"] = std::move(next);
 }
 
-boost::json::array CopiesJson(const model::Cluster& cluster, const CensusReport& census) {
+boost::json::array CopiesJson(const model::Cluster& cluster, const CensusReport& census,
+                              const std::function<JobTransfers(model::JobId)>& transfers_of) {
   boost::json::array out;
   for (const auto& job : model::JobsOf(cluster).jobs) {
-    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+    JobTransfers transfers = transfers_of(job->id);
+    job->ForEachUnfinished([&](std::size_t position, const model::ShardTask& task) {
       if (task.step < TaskStep::kClear || task.step > TaskStep::kCatchUp) return false;
       const model::ShardView shard = model::FindShard(cluster, task.shard);
       out.push_back(boost::json::object{
@@ -220,7 +235,8 @@ boost::json::array CopiesJson(const model::Cluster& cluster, const CensusReport&
           {"policy", shard ? shard.policy->name : ""},
           {"shard", task.shard.value()},
           {"total-size", task.bytes},
-          {"current-size", census.BytesOf(task.destination, task.shard).value_or(0)},
+          {"current-size", std::max(census.BytesOf(task.destination, task.shard).value_or(0),
+                                    transfers.tasks[position].uploaded)},
           {"started-at", WholeSeconds(job->started_at)}});
       return false;
     });

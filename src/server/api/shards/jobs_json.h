@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include <boost/json.hpp>
 
 #include "server/census/census_report.h"
+#include "server/shards/job_transfers.h"
 #include "server/shards/orders/job_starter.h"
 
 namespace almanac::server {
@@ -28,7 +30,8 @@ using TaskActivity = std::map<std::size_t, std::string>;
 
 /// Without its tasks. A job that `is_blocked` has no estimate of the time left.
 [[nodiscard]] boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& activity,
-                                          bool is_blocked, WallTime now);
+                                          const JobTransfers& transfers, bool is_blocked,
+                                          WallTime now);
 
 struct TaskPage {
   enum class Filter : std::uint8_t {
@@ -46,7 +49,8 @@ void AddTasksJson(const model::Cluster& cluster, const model::ShardJob& job,
                   const TaskActivity& activity, const TaskPage& page, boost::json::object* out);
 
 /// The copies that have begun, and whose destination does not have every point yet.
-[[nodiscard]] boost::json::array CopiesJson(const model::Cluster& cluster,
-                                            const CensusReport& census);
+[[nodiscard]] boost::json::array CopiesJson(
+    const model::Cluster& cluster, const CensusReport& census,
+    const std::function<JobTransfers(model::JobId)>& transfers_of);
 
 }  // namespace almanac::server

@@ -30,7 +30,8 @@ void AnswerJob(const CallPtr& call, model::JobId id, const TaskPage& page) {
   }
   const JobDriver& driver = context.jobs.starter.driver();
   const TaskActivity activity = driver.Activity(id);
-  boost::json::object out = JobJson(*job, activity, driver.IsBlocked(id), context.clock.WallNow());
+  boost::json::object out =
+      JobJson(*job, activity, driver.Transfers(id), driver.IsBlocked(id), context.clock.WallNow());
   AddTasksJson(*cluster, *job, activity, page, &out);
   call->Json(boost::json::serialize(out));
 }
@@ -41,8 +42,8 @@ void AnswerJobList(const CallPtr& call) {
   const JobDriver& driver = context.jobs.starter.driver();
   boost::json::array jobs;
   for (const auto& job : std::views::reverse(model::JobsOf(*cluster).jobs)) {
-    jobs.push_back(JobJson(*job, driver.Activity(job->id), driver.IsBlocked(job->id),
-                           context.clock.WallNow()));
+    jobs.push_back(JobJson(*job, driver.Activity(job->id), driver.Transfers(job->id),
+                           driver.IsBlocked(job->id), context.clock.WallNow()));
   }
   call->Json(boost::json::serialize(boost::json::object{
       {"jobs", std::move(jobs)}, {"self-healing", context.jobs.healer.status()}}));
@@ -140,7 +141,8 @@ void ShowCopies(const CallPtr& call) {
   OnBulkWorker(call, [call] {
     const ApiContext& context = call->context();
     call->Json(boost::json::serialize(
-        CopiesJson(*context.store.view()->cluster, *context.data.census.report())));
+        CopiesJson(*context.store.view()->cluster, *context.data.census.report(),
+                   std::bind_front(&JobDriver::Transfers, &context.jobs.starter.driver()))));
   });
 }
 

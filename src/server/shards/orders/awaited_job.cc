@@ -63,8 +63,9 @@ std::string ShardMoves::WhyStalled(const model::ShardJob& job) const {
   for (const DataNodeReport& node : report->nodes) {
     const bool is_needed = std::ranges::find(job.absent, node.node.id) == job.absent.end();
     const bool is_down = node.state == DataNodeState::kDown;
-    if (is_needed &&
-        (is_down || (node.is_hung && UsesCopyOn(*report->cluster, job, node.node.id)))) {
+    // To a follower, a node that receives a long upload looks hung.
+    const bool is_hung = node.is_hung && consensus->leadership().is_serving;
+    if (is_needed && (is_down || (is_hung && UsesCopyOn(*report->cluster, job, node.node.id)))) {
       return "waits for data node " + node.node.tcp_address + ", which is " +
              (is_down ? "down" : "hung");
     }
