@@ -1825,7 +1825,7 @@ components:
         bytes-advanced: {type: integer, description: "The bytes that this leader has read for the job, without those that failing attempts keep repeating."}
         bytes-per-second: {type: [integer, "null"], description: "The average rate of the job's reads; null while it reads nothing."}
         transfer-seconds-left: {type: [integer, "null"], description: "An estimate for the remaining reads, without waits; null while the job reads nothing."}
-        uploads-to: {type: array, items: {type: integer}, description: The ids of the data nodes that are receiving an upload of this job.}
+        uploads-to: {type: array, items: {type: integer}, description: The ids of the data nodes to which a running upload of this job has sent bytes.}
         clears-strays: {type: boolean, description: Its first task merges or deletes a copy on a node that does not own it.}
         waiting: {type: string, description: What the first running task does or waits for.}
         next-offset: {type: [integer, "null"]}

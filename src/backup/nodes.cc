@@ -14,6 +14,7 @@
 #include "base/os/waiting.h"
 #include "datanode/fan_out.h"
 #include "datanode/fixed_texts.h"
+#include "datanode/listing_hash.h"
 
 namespace almanac::backup {
 namespace {
@@ -21,6 +22,7 @@ namespace {
 /// This limit bounds the memory, because each transfer holds about 20 MB.
 constexpr std::size_t kNodesAtOnceMax = 8;
 /// How long a listing is retried. A node does not list its shards while it receives an upload.
+/// The time starts again while the leader reports such an upload, which has deadlines of its own.
 constexpr std::chrono::seconds kListingPatience{60};
 /// The same limit for the later steps of a backup, when giving up would waste more work.
 constexpr std::chrono::minutes kUploadPatience{5};
@@ -49,21 +51,24 @@ void RunTasksByNode(const TasksByNode& tasks_by_node) {
 }
 
 Nodes::Nodes(datanode::Client client, const datanode::HandoffProbe& probe,
-             const std::vector<model::Node>& nodes, datanode::Witness::Histories histories)
+             const std::vector<model::Node>& nodes, datanode::Witness::Histories histories,
+             IsReceiving is_receiving)
     : client_(std::move(client)),
       calls_(client_, probe),
       observer_(client_.clock(), calls_, [addresses = AddressesOf(nodes)] { return addresses; }),
-      witness_(observer_, std::move(histories)) {
+      witness_(observer_, std::move(histories)),
+      is_receiving_(std::move(is_receiving)) {
   for (const model::Node& node : nodes) nodes_[node.id] = node;
 }
 
-Listing Nodes::ListingOf(const std::string& address) {
+Listing Nodes::ListingOf(const std::string& address, Instant since) {
   Listing listing;
   listing.address = address;
-  const Deadline deadline = client_.clock().Now() + kListingPatience;
-  auto held = witness_.List(client_, address, listed_since_);
+  Deadline deadline = client_.clock().Now() + kListingPatience;
+  auto held = witness_.List(client_, address, since);
   while (!held && held.error().code == ErrorCode::kTimeout && client_.clock().Now() < deadline) {
-    held = witness_.List(client_, address, listed_since_);
+    if (AwaitsUpload(address)) deadline = client_.clock().Now() + kListingPatience;
+    held = witness_.List(client_, address, since);
   }
   if (!held) {
     listing.failure = held.error().message;
@@ -78,6 +83,7 @@ Listing Nodes::ListingOf(const std::string& address) {
     const WallTime modified =
         ParseGoTime(copy.last_modified).value_or(std::nullopt).value_or(WallTime());
     listing.copies[shard] = {copy.size_bytes, modified};
+    listing.versions[shard] = datanode::ListedVersion(copy);
   }
   return listing;
 }
@@ -89,7 +95,7 @@ Listings Nodes::List() {
   for (const auto& [id, node] : nodes_) {
     if (failed_.contains(id)) continue;
     tasks_by_node[id].emplace_back([this, listing = &listings[id], address = node.tcp_address] {
-      *listing = ListingOf(address);
+      *listing = ListingOf(address, listed_since_);
     });
   }
   RunTasksByNode(tasks_by_node);
@@ -108,7 +114,14 @@ std::map<NodeId, datanode::HandoffQueues> Nodes::ListQueues(const std::set<NodeI
   TasksByNode tasks_by_node;
   for (const NodeId id : asked) {
     tasks_by_node[id].emplace_back([this, id, queues = &found[id]] {
-      const auto read = observer_.Read(AddressOf(id), datanode::kNow, client_.stop());
+      const std::string& address = AddressOf(id);
+      auto read = observer_.Read(address, datanode::kNow, client_.stop());
+      if (read && read->value->handoff.state == datanode::HandoffQueues::State::kUnreachable &&
+          AwaitsUpload(address)) {
+        // A listing returns when the upload has ended.
+        static_cast<void>(ListingOf(address, datanode::kNow));
+        read = observer_.Read(address, datanode::kNow, client_.stop());
+      }
       if (read) *queues = read->value->handoff;
     });
   }
@@ -187,13 +200,20 @@ bool Nodes::Responds(const std::string& address) const {
   return client_.KnowsDatabase(address, std::string(datanode::kMonitorDatabaseName)).has_value();
 }
 
+bool Nodes::AwaitsUpload(const std::string& address) const {
+  return std::ranges::any_of(nodes_, [&](const auto& node) {
+    return node.second.tcp_address == address && is_receiving_(node.first);
+  });
+}
+
 template <typename Ask>
 auto Nodes::RetryWhileNodeIsBusy(const std::string& address, const Ask& ask) {
-  const Deadline deadline = client_.clock().Now() + kUploadPatience;
+  Deadline deadline = client_.clock().Now() + kUploadPatience;
   for (;; SleepFor(client_.clock(), kUploadPause)) {
     auto result = ask();
     if (result) return result;
     const bool is_silent = result.error().code == ErrorCode::kTimeout;
+    if (is_silent && AwaitsUpload(address)) deadline = client_.clock().Now() + kUploadPatience;
     if (is_silent && client_.clock().Now() < deadline && Responds(address)) continue;
     const std::lock_guard lock(mutex_);
     for (const auto& [id, node] : nodes_) {

@@ -43,9 +43,14 @@ struct QueueDoubts {
 /// Thread-safe, except that List and AwaitQueues must run alone.
 class Nodes {
  public:
+  /// Whether a shard job is uploading to the node, which blocks its listing and its statistics for
+  /// as long as that takes. Thread-safe.
+  using IsReceiving = std::function<bool(NodeId)>;
+
   /// `probe` must outlive this object.
   Nodes(datanode::Client client, const datanode::HandoffProbe& probe,
-        const std::vector<model::Node>& nodes, datanode::Witness::Histories histories);
+        const std::vector<model::Node>& nodes, datanode::Witness::Histories histories,
+        IsReceiving is_receiving);
 
   [[nodiscard]] const datanode::Client& client() const { return client_; }
   [[nodiscard]] const std::string& AddressOf(NodeId node) const {
@@ -86,9 +91,10 @@ class Nodes {
       const std::optional<datanode::ShardCounters>& counters = std::nullopt);
 
  private:
-  [[nodiscard]] Listing ListingOf(const std::string& address);
+  [[nodiscard]] Listing ListingOf(const std::string& address, Instant since);
   [[nodiscard]] std::map<NodeId, datanode::HandoffQueues> ListQueues(const std::set<NodeId>& asked);
   [[nodiscard]] bool Responds(const std::string& address) const;
+  [[nodiscard]] bool AwaitsUpload(const std::string& address) const;
   /// Calls `ask`, which uses the witness, and retries it while an upload delays the node's
   /// listings. A node that still times out at the end is marked as down.
   template <typename Ask>
@@ -100,6 +106,7 @@ class Nodes {
   datanode::NodeObserver observer_;
   std::map<NodeId, model::Node> nodes_;
   datanode::Witness witness_;
+  const IsReceiving is_receiving_;
   Instant listed_since_ = datanode::kNow;  ///< When the last List began.
   Listings failed_;                        ///< Only List and AwaitQueues use it.
   std::mutex mutex_;

@@ -7,10 +7,12 @@
 #include "backup/plan.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <utility>
 
 #include "datanode/fixed_texts.h"
+#include "datanode/listing_hash.h"
 
 namespace almanac::backup {
 namespace {
@@ -121,6 +123,23 @@ std::vector<std::string> AssessListedCopies(const Listings& listings, ShardWork*
   }
   shard->unlisted = std::move(unlisted);
   return doubts;
+}
+
+void ReuseVerdict(const Verdict& verdict, const Listings& listings, ShardWork* shard) {
+  std::map<NodeId, std::uint64_t> digests(verdict.digests.begin(), verdict.digests.end());
+  if (shard->need != Need::kCopy || !shard->doubts.empty() ||
+      !std::ranges::equal(std::views::keys(digests), shard->owners)) {
+    return;
+  }
+  datanode::ListingHash hash;
+  for (const NodeId owner : std::views::keys(verdict.digests)) {
+    const auto listing = listings.find(owner);
+    if (listing == listings.end() || !listing->second.versions.contains(shard->path.id)) return;
+    hash.Add(owner, listing->second.versions.at(shard->path.id));
+  }
+  if (hash.Finish() != verdict.listings) return;
+  shard->are_copies_equal = true;
+  shard->verified_digests = std::move(digests);
 }
 
 void ReuseArchive(ShardWork* shard) {

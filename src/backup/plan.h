@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "backup/manifest.h"
@@ -30,7 +31,8 @@ struct Listing {
   std::string address;
   std::string failure;  ///< Why the node could not be listed; empty if it was.
   std::map<ShardId, CopyStamp> copies;
-  std::map<ShardId, std::string> broken;  ///< Copies that the node lists with an error.
+  std::map<ShardId, std::string> broken;        ///< Copies that the node lists with an error.
+  std::map<ShardId, std::uint64_t> versions{};  ///< The datanode::ListedVersion() of `copies`.
 };
 using Listings = std::map<NodeId, Listing>;
 
@@ -72,7 +74,20 @@ struct ShardWork {
   bool is_disturbed = false;
   /// The owners that could not confirm that they had sent all files.
   std::set<NodeId> unconfirmed = {};
+  /// Set if `are_copies_equal` rests on an earlier verdict. The copy that the backup reads must
+  /// then have its tsm::CopyDigest from here.
+  std::map<NodeId, std::uint64_t> verified_digests = {};
 };
+
+/// The leader's record that the replicas of a shard were equal.
+struct Verdict {
+  std::uint64_t listings = 0;  ///< Their datanode::ListingHash at that time.
+  std::vector<std::pair<NodeId, std::uint64_t>> digests{};  ///< In the metadata's order of owners.
+};
+
+/// Sets `are_copies_equal` and `verified_digests` if the shard has no doubt, and every owner lists
+/// it as it did for the verdict.
+void ReuseVerdict(const Verdict& verdict, const Listings& listings, ShardWork* shard);
 
 /// Returns the selected shards in ascending order of id. It includes expired groups, but not
 /// deleted ones. `_internal` is left out unless `selection` names it.

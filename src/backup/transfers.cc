@@ -15,6 +15,7 @@
 
 #include "base/os/waiting.h"
 #include "base/text/lists.h"
+#include "tsm/copy_digest.h"
 
 namespace almanac::backup {
 namespace {
@@ -67,6 +68,7 @@ struct Transfers::Attempt {
   std::uint64_t generation = 0;  ///< The generation of the last file that was added.
   std::vector<std::string> doubts{};
   std::set<NodeId> unconfirmed{};
+  tsm::CopyDigest digest{};  ///< Of the files as the sources have sent them.
 
   // The remaining fields describe a failure.
   NodeId failed{};  ///< The node that failed; 0 if the fault is on this machine.
@@ -115,6 +117,8 @@ void Transfers::Save(ShardWork& shard, std::vector<NodeId> copies) {
     if (node == NodeId()) {
       const std::lock_guard lock(mutex_);
       if (env_.stop.request_stop()) failure_ = written;
+    } else if (!shard.verified_digests.empty()) {
+      break;
     } else if (++attempts[node] >= AttemptsFor(written.error())) {
       failures.push_back("cannot read the copy on " + env_.nodes.AddressOf(node) + ": " +
                          written.error().message);
@@ -188,6 +192,11 @@ Result<datanode::StreamConfirmation> Transfers::AddCopies(const ShardWork& shard
     });
     if (!read) return tl::unexpected(read.error());
   }
+  if (!shard.verified_digests.empty() &&
+      (!weakest.is_whole() || !attempt.doubts.empty() ||
+       attempt.digest.Finish().value != shard.verified_digests.at(attempt.sources.front()))) {
+    return Fail(ErrorCode::kRejected, "the files are not those that were verified");
+  }
   attempt.failed = NodeId();
   // If the copies disagree on a field's type, the preferred copy should win, but it is read last.
   // In that case its types are adopted, and the caller writes the archive once more.
@@ -225,12 +234,6 @@ Status Transfers::AddFiles(datanode::ShardStream& stream, Attempt& attempt, Shar
   // The files of each copy are renumbered to follow those of the copies before it.
   const std::uint64_t base = attempt.generation;
   bool has_stream_failed = false;
-  tsm::FunctionSource content([&](std::span<char> out) {
-    Result<std::size_t> size = stream.Read(out).and_then(
-        [this](std::size_t read) { return Count(read).map([read] { return read; }); });
-    has_stream_failed = !size;
-    return size;
-  });
   while (true) {
     const Result<std::optional<datanode::ShardFile>> next = stream.Next();
     if (!next) return tl::unexpected(next.error());
@@ -246,8 +249,18 @@ Status Transfers::AddFiles(datanode::ShardStream& stream, Attempt& attempt, Shar
     const auto split = [&](const SpooledFile& clean) {
       return SplitByType(clean, &attempt.types, env_.file_options, add);
     };
+    tsm::FileDigest digest;
+    tsm::FunctionSource content([&](std::span<char> out) {
+      Result<std::size_t> size = stream.Read(out).and_then([&](std::size_t read) {
+        digest.Add({out.data(), read});
+        return Count(read).map([read] { return read; });
+      });
+      has_stream_failed = !size;
+      return size;
+    });
     Status status =
         CheckAndFilterFile(file->name, file->size, content, *deleted, env_.file_options, split);
+    attempt.digest.Add(tsm::ContentDigest(digest.Finish(), file->tombstones));
     if (status) continue;
     if (!has_stream_failed && status.error().code != ErrorCode::kCorrupt) attempt.failed = NodeId();
     return status;

@@ -19,7 +19,7 @@ namespace {
 
 /// Each prepares one shard, in up to 25 MB of memory and twice the shard's size on disk.
 constexpr std::size_t kLoadThreadsMax = 4;
-/// An upload is cut whenever its node creates a shard, which may happen a few times in a row.
+/// The uploads that the guard cuts do not count; they have their own limit.
 constexpr int kLoadAttempts = 5;
 constexpr std::chrono::milliseconds kLoadRetryPause{500};
 constexpr std::chrono::milliseconds kLoadSupervisionInterval{200};
@@ -165,19 +165,24 @@ class ShardLoad {
       return !status && status.error().code == ErrorCode::kUnknownOutcome;
     };
     Status listed;
+    int failures = 0;
+    unsigned cuts = 0;
     for (int attempt = 1;; ++attempt) {
       Status uploaded = listed.and_then([&] { return Remove(node, path.id); }).and_then([&] {
         return datanode::UploadShard(client_, node, path, send);
       });
       if (uploaded || stop_.stop_requested() || has_hung(uploaded)) return uploaded;
-      if (attempt < kLoadAttempts) {
+      const bool is_last = uploaded.error().code == ErrorCode::kExhausted
+                               ? ++cuts == datanode::kCutUploadsMax
+                               : ++failures == kLoadAttempts;
+      if (!is_last) {
         std::unique_lock lock(mutex_);
         static_cast<void>(changed_.WaitUntil(
             lock, client_.clock().Now() + attempt * kLoadRetryPause, [this] { return !status_; }));
       }
       listed = CheckListing(node);
       if (has_hung(listed)) return listed;
-      if (attempt == kLoadAttempts) {
+      if (is_last) {
         return listed.and_then([&] { return GiveUp(node, path, uploaded.error()); });
       }
     }

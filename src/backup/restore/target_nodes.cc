@@ -59,7 +59,10 @@ Result<bool> ReopenIfLoaded(const datanode::Client& client, const TargetNode& no
                             std::uint64_t tsm_bytes) {
   const datanode::HeldShard* held = node.Find(shard);
   if (held == nullptr || !datanode::IsExactSize(held->size_bytes, tsm_bytes)) return false;
-  const Status reopened = datanode::ReopenShard(client, node.address, shard);
+  // The number of series is unknown. This guess gives the node a second for each 10 MB.
+  constexpr std::uint64_t kBytesPerSeries = 10'000;
+  const Status reopened =
+      datanode::ReopenShard(client, node.address, shard, tsm_bytes / kBytesPerSeries);
   if (reopened || reopened.error().code != ErrorCode::kTimeout) return reopened.has_value();
   return tl::unexpected(HungNode(node.address, reopened.error()));
 }

@@ -11,7 +11,9 @@
 #include <span>
 #include <utility>
 
+#include "base/numbers.h"
 #include "base/os/waiting.h"
+#include "ctl/backup/disturbed_shards.h"
 #include "ctl/jobs/job_client.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
@@ -22,27 +24,43 @@ namespace {
 
 /// Keeps a request far below the limit on forms.
 constexpr std::size_t kComparedPerJobMax = 5000;
-/// A leader that reads more slowly than this is not worth waiting for.
+/// A leader of release 0.7.0 or older reports no bytes. It gets the time to read a shard at this
+/// rate.
 constexpr std::uint64_t kSlowBytesPerSecond = 5 << 20;
 constexpr std::chrono::milliseconds kFirstPollPause{20};
 constexpr std::chrono::milliseconds kPollPauseMax{500};
 
-/// False if the job finished no shard for `patience`.
-bool AwaitComparison(JobClient& client, std::uint64_t job, Duration patience) {
+/// False if the job has not advanced for `patience`. `largest` is the size of its largest shard.
+bool AwaitComparison(JobClient& client, std::uint64_t id, Duration patience,
+                     std::uint64_t largest) {
   const Clock& clock = client.invocation().environment().clock;
-  Deadline deadline = clock.Now() + patience;
-  std::uint64_t finished = 0;
+  Instant advanced_at = clock.Now();
+  Instant since = advanced_at;
+  Duration allowance{};
+  AdvanceWatch watch;
   ProgressReport report(client.invocation(), {.uses_stderr = true});
-  for (Duration pause = kFirstPollPause; clock.Now() < deadline;
+  for (Duration pause = kFirstPollPause; clock.Now() < since + patience + allowance;
        pause = std::min<Duration>(2 * pause, kPollPauseMax)) {
     SleepFor(clock, pause);
-    const JsonReply state = client.Get("/jobs?id=" + std::to_string(job) + "&limit=0");
-    if (!state) continue;
-    if (!http::JsonText(*state, "finished").empty()) return true;
-    report.Show(ProgressOfJob(*state));
-    const std::uint64_t count =
-        http::JsonNumber(*state, "shards-done") + http::JsonNumber(*state, "shards-failed");
-    if (count > std::exchange(finished, count)) deadline = clock.Now() + patience;
+    const JsonReply list = client.Get("/jobs");
+    if (!list) continue;
+    const std::vector<boost::json::object> jobs = http::JsonObjects(*list, "jobs");
+    const auto own = std::ranges::find_if(
+        jobs, [id](const boost::json::object& job) { return http::JsonNumber(job, "id") == id; });
+    if (own == jobs.end() || !http::JsonText(*own, "finished").empty()) return true;
+    report.Show(ProgressOfJob(*own));
+    if (!own->contains("bytes-advanced")) {
+      allowance =
+          std::chrono::seconds(std::min<std::uint64_t>(largest / kSlowBytesPerSecond, 86400));
+    }
+    const Instant now = clock.Now();
+    if (watch.HasAdvanced(*own)) since = advanced_at = now;
+    if (http::JsonText(*own, "state") != "running" || now - advanced_at > kOtherJobsWaitMax)
+      continue;
+    // The comparison may be waiting for a worker, or for the end of an upload to an owner.
+    for (const boost::json::object& job : jobs) {
+      if (watch.HasAdvanced(job)) since = now;
+    }
   }
   return false;
 }
@@ -62,8 +80,7 @@ CommandResult CompareInOneJob(JobClient& client, std::span<backup::ShardWork* co
   if (!plan) return tl::unexpected(plan.error());
   const std::uint64_t job = http::JsonNumber(*plan, "job");
   if (job == 0) return {};
-  patience += std::chrono::seconds(std::min<std::uint64_t>(largest / kSlowBytesPerSecond, 86400));
-  if (!AwaitComparison(client, job, patience)) {
+  if (!AwaitComparison(client, job, patience, largest)) {
     static_cast<void>(client.Post("/jobs/cancel", {{"id", std::to_string(job)}}));
     client.invocation().Warn("cancelled job " + std::to_string(job) +
                              ", which compares replicas, because it did not advance");
@@ -81,6 +98,26 @@ CommandResult CompareInOneJob(JobClient& client, std::span<backup::ShardWork* co
 }
 
 }  // namespace
+
+void ReuseVerdicts(Invocation& invocation, const backup::Listings& listings,
+                   const std::vector<backup::ShardWork*>& shards) {
+  // After a failure, or with an older leader, all shards are compared.
+  const JsonReply health = JobClient(invocation).Get("/shard-health?verdicts=true");
+  if (!health) return;
+  std::map<ShardId, backup::Verdict> verdicts;
+  for (const boost::json::object& listed : http::JsonObjects(*health, "verdicts")) {
+    backup::Verdict& verdict = verdicts[ShardId(http::JsonNumber(listed, "shard"))];
+    verdict.listings = ParseUnsigned(http::JsonText(listed, "listings")).value_or(0);
+    for (const boost::json::object& copy : http::JsonObjects(listed, "copies")) {
+      verdict.digests.emplace_back(NodeId(http::JsonNumber(copy, "node")),
+                                   ParseUnsigned(http::JsonText(copy, "digest")).value_or(0));
+    }
+  }
+  for (backup::ShardWork* shard : shards) {
+    const auto found = verdicts.find(shard->path.id);
+    if (found != verdicts.end()) backup::ReuseVerdict(found->second, listings, shard);
+  }
+}
 
 void CompareCopies(Invocation& invocation, const std::vector<backup::ShardWork*>& shards,
                    Duration patience) {

@@ -13,9 +13,12 @@
 
 namespace almanac::ctl {
 
+/// Lets the leader's verdicts replace the comparison, where backup::ReuseVerdict() allows it.
+void ReuseVerdicts(Invocation& invocation, const backup::Listings& listings,
+                   const std::vector<backup::ShardWork*>& shards);
+
 /// Sets `are_copies_equal` and `has_conflicts`. A shard that was not compared keeps both false, so
-/// that all of its copies are saved. The job is cancelled if it finishes no shard for `patience`
-/// plus an allowance for the size of the largest.
+/// that all of its copies are saved. The job is cancelled if it does not advance for `patience`.
 void CompareCopies(Invocation& invocation, const std::vector<backup::ShardWork*>& shards,
                    Duration patience);
 

@@ -31,20 +31,38 @@ bool DoOwnersRespond(const datanode::Client& client, const model::PublicState& s
   });
 }
 
+bool HasHolderAdvanced(JobClient& jobs, const std::map<ShardId, std::uint64_t>& holders,
+                       AdvanceWatch& watch) {
+  std::set<std::uint64_t> ids;
+  for (const auto& [shard, id] : holders) ids.insert(id);
+  bool has_advanced = false;
+  for (const std::uint64_t id : ids) {
+    const JsonReply job = jobs.GetJob(id, "all", 0);
+    if (job && watch.HasAdvanced(*job)) has_advanced = true;
+  }
+  return has_advanced;
+}
+
 }  // namespace
 
 std::optional<model::PublicState> AwaitShardsSettled(Invocation& invocation,
                                                      const datanode::Client& client,
                                                      const backup::Selection& selection,
                                                      const DisturbedShards& disturbance,
-                                                     Deadline deadline) {
+                                                     Duration patience) {
   const Clock& clock = client.clock();
   JobClient jobs(invocation);
+  AdvanceWatch watch;
+  const Instant began = clock.Now();
+  Deadline deadline = began + patience;
   for (Duration pause = kSettlePollPauseMin;;
        pause = std::min<Duration>(2 * pause, kSettlePollPauseMax)) {
     // The jobs are read first, so that the metadata includes the owner changes of every finished
     // job.
     const auto held = jobs.FindHolders(disturbance.shards);
+    if (held && clock.Now() - began < kOtherJobsWaitMax && HasHolderAdvanced(jobs, *held, watch)) {
+      deadline = clock.Now() + patience;
+    }
     auto current = ReadCurrentMetadata(invocation);
     if (!current || !current->is_confirmed) return std::nullopt;
     if (clock.Now() >= deadline ||

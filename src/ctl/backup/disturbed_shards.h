@@ -8,6 +8,7 @@
 // Layer: ctl.
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <set>
 
@@ -19,6 +20,10 @@
 
 namespace almanac::ctl {
 
+/// How long the progress of other jobs can prolong one wait of a backup. That is enough to move a
+/// shard of 100 GB, but a rebalance that takes days must not prevent the nightly backup.
+inline constexpr std::chrono::hours kOtherJobsWaitMax{4};
+
 struct DisturbedShards {
   std::set<ShardId> shards;
   /// The nodes that did not respond when the backup began. The backup does not wait for them.
@@ -26,10 +31,10 @@ struct DisturbedShards {
 };
 
 /// Waits until no shard job has work left on the shards and their owners respond, or until
-/// `deadline`. Returns the metadata at that moment, or nullopt if no server confirms current
-/// metadata.
+/// no such job has advanced for `patience`. Returns the metadata at that moment, or nullopt if no
+/// server confirms current metadata.
 [[nodiscard]] std::optional<model::PublicState> AwaitShardsSettled(
     Invocation& invocation, const datanode::Client& client, const backup::Selection& selection,
-    const DisturbedShards& disturbance, Deadline deadline);
+    const DisturbedShards& disturbance, Duration patience);
 
 }  // namespace almanac::ctl

@@ -15,6 +15,7 @@
 #include "base/go/go_duration.h"
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
+#include "base/transfer_estimate.h"
 #include "ctl/backup/location.h"
 #include "ctl/output/table.h"
 #include "wire/portable_backup.h"
@@ -57,14 +58,14 @@ void ReportTransfers(ProgressReport& report, const backup::TransferProgress& pro
   const std::uint64_t read = progress.bytes_read;
   if (!report.is_due() || read == 0) return;
   const std::uint64_t total = std::max(progress.bytes, read);
-  const double ratio = static_cast<double>(total - read) / static_cast<double>(read);
-  const auto left = std::chrono::ceil<std::chrono::seconds>(
-      std::min<std::chrono::duration<double>>(progress.elapsed * ratio, std::chrono::hours(9999)));
+  const TransferEstimate estimate =
+      EstimateTransfer(read, progress.elapsed, static_cast<double>(total - read));
   const std::uint64_t percent = PercentOf(read, total);
   report.Show({percent, std::to_string(percent) + "%, " + std::to_string(progress.shards_done) +
                             " of " + FormatCount(progress.shards, "shard") + ", " +
-                            FormatBytes(read) + " of " + FormatBytes(total) + ", about " +
-                            FormatGoDuration(left) + " left"});
+                            FormatBytes(read) + " of " + FormatBytes(total) + ", " +
+                            FormatBytes(estimate.bytes_per_second) + "/s, about " +
+                            FormatGoDuration(estimate.time_left) + " left"});
 }
 
 void ReportEstimate(Invocation& invocation, const BackupSummary& summary) {

@@ -26,6 +26,7 @@
 #include "ctl/backup/node_access.h"
 #include "ctl/backup/report.h"
 #include "ctl/backup/statistics_access.h"
+#include "ctl/jobs/job_client.h"
 #include "wire/backup_codec.h"
 
 namespace almanac::ctl {
@@ -64,6 +65,14 @@ CommandResult CheckAnyListed(Invocation& invocation, const backup::Listings& lis
           invocation.RunHere("show -v")});
 }
 
+backup::Nodes::IsReceiving UploadCheck(const Invocation& invocation,
+                                       const CurrentMetadata& metadata) {
+  return [&invocation, has_jobs = metadata.is_almanac](NodeId node) {
+    Invocation forked = invocation.Fork();
+    return has_jobs && JobClient(forked).IsUploadingTo(node);
+  };
+}
+
 class PointBackup {
  public:
   PointBackup(Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
@@ -77,7 +86,8 @@ class PointBackup {
         throttle_(clock_, options.bytes_per_second),
         client_(clock_, dialer_, stop_.get_token()),
         nodes_(std::make_unique<backup::Nodes>(client_, probe_, metadata.state.data_nodes->nodes,
-                                               ReadFileHistories(invocation, metadata))),
+                                               ReadFileHistories(invocation, metadata),
+                                               UploadCheck(invocation, metadata))),
         shards_(backup::SelectShards(metadata.state, options.selection)) {}
 
   /// Gives the shards their archives from an earlier run. A later call replaces those of this one.
@@ -170,12 +180,13 @@ class PointBackup {
     }
     if (disturbance.shards.empty()) return false;
     const std::optional<model::PublicState> state = AwaitShardsSettled(
-        invocation_, client_, options_.selection, disturbance, clock_.Now() + options_.patience);
+        invocation_, client_, options_.selection, disturbance, options_.patience);
     if (!state) return false;
     std::vector<model::Node> present = state->data_nodes->nodes;
     std::erase_if(present, [&](const model::Node& node) { return absent_.contains(node.id); });
     nodes_ = std::make_unique<backup::Nodes>(client_, probe_, present,
-                                             ReadFileHistories(invocation_, saved));
+                                             ReadFileHistories(invocation_, saved),
+                                             UploadCheck(invocation_, saved));
     const backup::Listings listings = nodes_->List();
     shards_.clear();
     former_owners_.clear();
@@ -233,6 +244,7 @@ class PointBackup {
       }
     };
     queues_ = nodes_->AwaitQueues(IdsOf(shards_), options_.patience, on_wait);
+    are_all_queues_seen_ = queues_.unseen.empty();
     std::vector<std::string>& unseen = manifest->unseen_queues;
     std::erase_if(queues_.unseen,
                   [&](const auto& node) { return std::ranges::count(unseen, node.first) > 0; });
@@ -261,30 +273,56 @@ class PointBackup {
       if (queued == queues_.doubts.end()) continue;
       shard.doubts.insert(shard.doubts.end(), queued->second.begin(), queued->second.end());
     }
+    const std::vector<backup::ShardWork*> replicated = ShardsToCompare();
+    if (are_all_queues_seen_ && !replicated.empty())
+      ReuseVerdicts(invocation_, listings, replicated);
     return {};
   }
 
-  /// Returns the bytes that it read.
-  Result<std::uint64_t> CopyChanged(backup::Repository& repository) {
+  std::vector<backup::ShardWork*> ShardsToCompare() {
     std::vector<backup::ShardWork*> replicated;
     for (backup::ShardWork& shard : shards_) {
       // The leader compares only the owners.
       if (shard.need != backup::Need::kNothing && shard.copies.size() > 1 &&
-          !former_owners_.contains(shard.path.id)) {
+          !shard.are_copies_equal && !former_owners_.contains(shard.path.id)) {
         replicated.push_back(&shard);
       }
     }
-    if (!replicated.empty()) {
-      invocation_.out() << "Comparing the replicas of " << FormatCount(replicated.size(), "shard")
-                        << "..." << std::endl;
-      CompareCopies(invocation_, replicated, options_.patience);
-    }
+    return replicated;
+  }
+
+  void Compare(const std::vector<backup::ShardWork*>& shards) {
+    if (shards.empty()) return;
+    invocation_.out() << "Comparing the replicas of " << FormatCount(shards.size(), "shard")
+                      << "..." << std::endl;
+    CompareCopies(invocation_, shards, options_.patience);
+  }
+
+  /// Returns the bytes that it read.
+  Result<std::uint64_t> CopyChanged(backup::Repository& repository) {
+    Compare(ShardsToCompare());
     std::vector<backup::ShardWork*> changed;
     for (backup::ShardWork& shard : shards_) {
       if (shard.need == backup::Need::kComparison && shard.are_copies_equal)
         backup::ReuseArchive(&shard);
       if (shard.need != backup::Need::kNothing) changed.push_back(&shard);
     }
+    Result<std::uint64_t> bytes = Transfer(repository, changed);
+    // Only the shards remain whose files did not match their verdict.
+    std::erase_if(changed, [](const backup::ShardWork* shard) {
+      return shard->was_copied || shard->verified_digests.empty();
+    });
+    if (!bytes || changed.empty()) return bytes;
+    for (backup::ShardWork* shard : changed) {
+      shard->verified_digests.clear();
+      shard->are_copies_equal = false;
+    }
+    Compare(changed);
+    return Transfer(repository, changed).map([&](std::uint64_t more) { return *bytes + more; });
+  }
+
+  Result<std::uint64_t> Transfer(backup::Repository& repository,
+                                 const std::vector<backup::ShardWork*>& changed) {
     ProgressReport progress(invocation_, {.uses_stderr = true});
     const std::string scratch = repository.store().is_local()
                                     ? repository.store().location()
@@ -347,6 +385,7 @@ class PointBackup {
   std::vector<backup::ShardWork> shards_;  ///< Those of the current pass.
   std::set<NodeId> absent_;                ///< The nodes that failed the first listing of a pass.
   backup::QueueDoubts queues_;
+  bool are_all_queues_seen_ = false;
   std::map<ShardId, std::set<NodeId>> former_owners_;  ///< Those that the current pass reads.
   std::set<ShardId> copied_;
   std::map<NodeId, std::string> addresses_;  ///< Of the nodes that could not confirm a stream.

@@ -5,6 +5,7 @@
 // and /dry-run.
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,9 @@
 #include "base/go/go_duration.h"
 #include "base/go/go_time.h"
 #include "base/numbers.h"
+#include "model/conditions/doubts.h"
+#include "model/conditions/evidence.h"
+#include "model/conditions/observations.h"
 #include "model/lookups.h"
 #include "model/placement/placement.h"
 #include "server/api/on_worker.h"
@@ -133,6 +137,39 @@ boost::json::array FlushedCopiesJson(const model::Cluster& cluster) {
   return nodes;
 }
 
+/// The verdicts that can replace a backup's comparison: each owner has a digest, runs on the same
+/// disk, and could stand in for the others. The tool checks the listings and the digests.
+boost::json::array ReusableVerdictsJson(const fitness::Judge& judge, const Census& census) {
+  const model::Cluster& cluster = judge.cluster();
+  std::set<NodeId> restarted;
+  for (const DataNodeReport& node : judge.census().nodes) {
+    if (census.AbsenceSince(node) >= Certainty::kSuspected) restarted.insert(node.node.id);
+  }
+  boost::json::array out;
+  model::ObservationsOf(cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
+    if (!of.is_clean() || of.copies.empty() || model::DoubtsAsOf(cluster, id) != LogIndex() ||
+        model::FindChangedDisk(cluster, {.shard = id}, of.disks_as_of) != NodeId()) {
+      return;
+    }
+    const fitness::JudgedShard shard = judge.OfShard(id);
+    boost::json::array owners;
+    for (const fitness::JudgedCopy& copy : shard.copies) {
+      const auto verified = std::ranges::find(of.copies, copy.id(), &model::VerifiedCopy::node);
+      if (verified == of.copies.end() || restarted.contains(copy.id()) ||
+          !IsFit(copy.conditions, fitness::Purpose::kStandIn)) {
+        return;
+      }
+      owners.push_back(boost::json::object{{"node", copy.id().value()},
+                                           {"digest", std::to_string(verified->digest)}});
+    }
+    if (owners.empty()) return;
+    out.push_back(boost::json::object{{"shard", id.value()},
+                                      {"listings", std::to_string(of.listings)},
+                                      {"copies", std::move(owners)}});
+  });
+  return out;
+}
+
 void ReplyFromCensus(const CallPtr& call,
                      const std::function<boost::json::object(const CensusReport&)>& format) {
   const bool asks_nodes = call->Parameter("refresh") == "true";
@@ -161,11 +198,20 @@ void PreviewTruncation(const CallPtr& call) {
 void ShowDataNodes(const CallPtr& call) { ReplyFromCensus(call, DataNodesJson); }
 
 void ShowShardHealth(const CallPtr& call) {
-  if (call->Parameter("files") != "true") return ReplyFromCensus(call, ShardHealthJson);
-  // The census's metadata can be seconds old, and a tool must see the newest record.
-  ReplyFromCensus(call, [&store = call->context().store](const CensusReport& report) {
+  const ApiContext& context = call->context();
+  const bool has_files = call->Parameter("files") == "true";
+  const bool has_verdicts = call->Parameter("verdicts") == "true";
+  // Only the leader knows of handoff queues and missed writes.
+  if (has_verdicts && !context.member.leadership().is_serving) return call->RedirectToLeader();
+  ReplyFromCensus(call, [&context, has_files, has_verdicts](const CensusReport& report) {
+    // The census's metadata can be seconds old, and a tool must see the newest record.
+    const auto cluster = context.store.view()->cluster;
     boost::json::object health = ShardHealthJson(report);
-    health["files"] = FlushedCopiesJson(*store.view()->cluster);
+    if (has_files) health["files"] = FlushedCopiesJson(*cluster);
+    if (has_verdicts) {
+      const fitness::Judge judge(fitness::Evidence{report, *cluster, context.clock.WallNow()});
+      health["verdicts"] = ReusableVerdictsJson(judge, context.data.census);
+    }
     return health;
   });
 }
