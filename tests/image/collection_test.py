@@ -2,7 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The decisions of the Ansible collection, without hosts. ansible_test.py runs its playbooks."""
 import datetime
+import json
 import re
+import subprocess
 import sys
 import tempfile
 import tomllib
@@ -16,6 +18,7 @@ sys.path.insert(0, str(ROOT / "deploy/ansible"))
 from plugins.module_utils import balancer, common, configs, survey  # noqa: E402
 from plugins.module_utils.common import BALANCER_CONFIG, Failure  # noqa: E402
 from plugins.plugin_utils import accounts, backups, certificates, checks, release, rendering, site  # noqa: E402
+from plugins.plugin_utils.cluster import Cluster  # noqa: E402
 
 NOW = datetime.datetime.now(datetime.timezone.utc).replace(tzinfo=None)
 
@@ -31,6 +34,29 @@ class Case(unittest.TestCase):
         groups = {"almanac_meta": meta.split(), "almanac_data": data.split(), "almanac_balancer": balancer.split()}
         return site.Site(groups, dict.fromkeys(f"{meta} {data} {balancer}".split(),
                                                {"almanac_directory": str(self.folder), **variables}))
+
+
+class Drain(Case):
+    def drain(self, *waits, seconds=7200):
+        """Each wait gives the job's state and bytes when it ends."""
+        jobs, left = [], list(waits)
+
+        def attempt(*words):
+            if words[0] != "drain":
+                return subprocess.CompletedProcess(words, 0, json.dumps({"jobs": jobs}), "")
+            state, advanced = left.pop(0)
+            jobs[:] = [{"id": 1, "kind": "drain", "state": state, "shards-done": 0, "bytes-advanced": advanced}]
+            return subprocess.CompletedProcess(words, int(state != "done"), state, "")
+        cluster = Cluster(self.site(), ["m"], self.fail)
+        with mock.patch.object(cluster, "attempt", attempt), mock.patch("time.monotonic", lambda: -seconds * len(left)):
+            return cluster.drain("d:8088")
+
+    def test_the_wait_starts_again_only_while_the_job_advances(self):
+        self.assertEqual(self.drain(("running", 5), ("running", 9), ("running", 2), ("done", 7)), "done")
+        self.assertRaises(Failure, self.drain, ("running", 0))
+        self.assertRaises(Failure, self.drain, ("running", 5), ("running", 5))
+        self.assertRaises(Failure, self.drain, ("running", 5), ("failed", 9))
+        self.assertRaises(Failure, self.drain, ("running", 5), seconds=1)
 
 
 class Inventory(Case):

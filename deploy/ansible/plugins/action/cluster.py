@@ -98,8 +98,7 @@ class ActionModule(Step):
             for warning in checks.retirement_warnings(service, others):
                 self.warn(f"without {host}, {warning}")
         if address(host, "data") in members["data"]:
-            self.report(cluster.run("drain", "-y", "-wait", f"{site.options['drain_minutes']}m",
-                                    address(host, "data")).splitlines()[-1])
+            self.report(cluster.drain(address(host, "data")).splitlines()[-1])
         write(site.mark(host, "retired"), "")
         return {"host": host, "balancers": [other for other in site.groups["balancer"]
                                             if not site.mark(other, "retired").exists()]}

@@ -7,6 +7,7 @@ import http.client
 import json
 import ssl
 import subprocess
+import time
 import urllib.parse
 from collections.abc import Callable
 from pathlib import Path
@@ -48,6 +49,21 @@ class Cluster:
 
     def ask(self, *arguments: str) -> Json:
         return json.loads(self.run("-o", "json", *arguments))
+
+    def drain(self, node: str) -> str:
+        """A large node takes days, so the wait starts again for as long as the job advances."""
+        def progress() -> set[tuple[int, int, int]]:
+            jobs = json.loads(self.attempt("-o", "json", "jobs").stdout or "{}").get("jobs", [])
+            return {(job["id"], job["shards-done"], job.get("bytes-advanced", 0)) for job in jobs
+                    if job["kind"] == "drain" and job["state"] == "running"}
+        while True:
+            before, began = progress(), time.monotonic()
+            try:
+                return self.run("drain", "-y", "-wait", f"{self.site.options['drain_minutes']}m", node)
+            except Failure:
+                has_waited = time.monotonic() - began >= 60 * self.site.options["drain_minutes"]
+                if not has_waited or not any(done or advanced for _, done, advanced in progress() - before):
+                    raise
 
     def await_leader(self) -> None:
         if not wait_until(lambda: self.attempt("health").returncode == 0, 60):
