@@ -713,6 +713,8 @@ paths:
                   id: {type: string}
                   behind: {type: array, items: {type: integer}}
                   covered: {type: array, items: {type: integer}}
+                  down-servers: {type: array, items: {type: string}, description: The HTTP addresses of the servers that are down.}
+                  down-data-nodes: {type: array, items: {type: string}, description: The TCP addresses of the data nodes that are down.}
                 additionalProperties: false
         "307": {$ref: "#/components/responses/ToLeader"}
         "400": {$ref: "#/components/responses/Error"}

@@ -7,7 +7,9 @@
 #pragma once
 
 #include <chrono>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace almanac::wire {
 
@@ -17,5 +19,11 @@ inline constexpr std::string_view kGatewayHeader = "Almanac-Gateway";
 
 /// The leader holds GET /read-verdict for at most this long.
 inline constexpr std::chrono::seconds kReadVerdictHold{5};
+
+/// The members that the leader cannot reach, by the addresses at which data nodes call them.
+struct DownMembers {
+  std::vector<std::string> servers{};
+  std::vector<std::string> data_nodes{};
+};
 
 }  // namespace almanac::wire

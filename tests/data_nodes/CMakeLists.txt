@@ -171,7 +171,7 @@ function(almanac_gateway_test name script timeout labels)
 endfunction()
 almanac_gateway_test(fake_nodes_gateways_test gateways_test 240 cluster Reads)
 almanac_gateway_test(fake_nodes_gateway_changes_test gateways_test 400 "cluster;long"
-                     NewLeader TwoReturns UnknownQueues Reports)
+                     NewLeader TwoReturns UnknownQueues DownMembers Reports)
 almanac_gateway_test(real_nodes_outrun_moves_test busy_moves_test 1800 "real-nodes;long" --nodes real AboveTheRate)
 almanac_gateway_test(real_nodes_gateways_test gateways_test 400 "real-nodes;long" --nodes real)
 foreach(name answers_test moving_answers_test)

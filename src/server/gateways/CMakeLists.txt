@@ -1,3 +1,3 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-almanac_library(server_gateways SOURCES read_verdicts.cc verdict_desk.cc DEPS almanac_server_fitness almanac_store)
+almanac_library(server_gateways SOURCES down_members.cc read_verdicts.cc verdict_desk.cc DEPS almanac_server_fitness almanac_store)

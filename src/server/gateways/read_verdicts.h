@@ -12,13 +12,15 @@
 #include <vector>
 
 #include "server/fitness/judge.h"
+#include "wire/gateway_protocol.h"
 
 namespace almanac::server {
 
 struct ReadVerdict {
   std::vector<ShardId> covered{};  ///< The node's shards that have another owner fit for reads.
   std::vector<ShardId> behind{};   ///< Those of them for which its own copy is unfit.
-  std::uint64_t id = 0;            ///< A hash of both lists.
+  std::uint64_t id = 0;            ///< A hash of all lists.
+  wire::DownMembers down{};        ///< The desk adds these, which are the same for all nodes.
 };
 
 /// Returns the verdicts of the nodes that are behind in a shard. The nodes in `restarted` count as

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/gateways/down_members.h"
 #include "wire/gateway_protocol.h"
 
 namespace almanac::server {
@@ -83,6 +84,8 @@ void VerdictDesk::Answer() {
   lock.unlock();
   const auto report = census_.report();
   UpdateVerdicts(*report);
+  const auto down = FindDownMembers(*store_.view()->cluster, replica->status(), census_);
+  const std::uint64_t down_hash = HashOfDownMembers(down);
   std::vector<Task> answers;
   lock.lock();
   for (const auto& [id, start] : starts) {
@@ -90,13 +93,17 @@ void VerdictDesk::Answer() {
     if (found == held_.end() || found->second.request.start != start) continue;
     const auto behind = verdicts_.find(id);
     const bool can_judge = CanJudge(*report, id);
-    const std::uint64_t present = behind == verdicts_.end() ? 0 : behind->second.id;
+    const std::uint64_t present = down_hash + (behind == verdicts_.end() ? 0 : behind->second.id);
     const bool has_news = can_judge && found->second.request.known != present;
     if (!has_news && clock_.Now() < found->second.until) continue;
-    answers.emplace_back([this, can_judge, behind, done = std::move(found->second.request.done)] {
-      if (!can_judge) return done(Fail(ErrorCode::kUnavailable, "the node is not checked yet"));
-      done(behind == verdicts_.end() ? ReadVerdict() : behind->second);
-    });
+    answers.emplace_back(
+        [&, can_judge, behind, present, done = std::move(found->second.request.done)] {
+          if (!can_judge) return done(Fail(ErrorCode::kUnavailable, "the node is not checked yet"));
+          ReadVerdict verdict = behind == verdicts_.end() ? ReadVerdict() : behind->second;
+          verdict.id = present;
+          verdict.down = down;
+          done(verdict);
+        });
     held_.erase(found);
   }
   lock.unlock();

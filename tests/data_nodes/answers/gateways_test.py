@@ -123,6 +123,28 @@ class UnknownQueues(Case):
         pc.wait_for("the last owner is read", lambda: asker.count(DATABASE) == 10, 30, 0.1)
 
 
+class DownMembers(Case):
+    def test_the_verdict_names_them_but_no_address_that_was_only_registered(self):
+        cluster = self.enterContext(kit.Cluster(3))
+        asker, node = cluster.begin(2)
+        asker.gateway.remove()
+        leader, stranger = cluster.leader(), f"127.0.0.1:{pc.free_port()}"
+        follower = next(server for server in cluster.nodes if server is not leader)
+        cluster.write_command("CreateDataNode", HTTPAddr=stranger, TCPAddr=stranger)
+        leader.get_json("/data-nodes?refresh=true")
+
+        def wait_named(*expected):
+            def id_if_named():
+                verdict = cluster.leader().get_json(f"/read-verdict?node={asker.tcp}&start=1")
+                return (verdict["down-servers"], verdict["down-data-nodes"]) == expected and verdict["id"]
+            return pc.wait_for(f"the verdict names {expected}", id_if_named, 30, 0.1)
+        healthy = wait_named([], [])
+        follower.kill()
+        self.assertNotEqual(wait_named([follower.http], []), healthy)
+        node.kill()
+        wait_named([follower.http], [node.tcp])
+
+
 class Reports(Case):
     def assert_reported(self, gated, status_line):
         leader, addresses = self.cluster.leader(), {node.tcp for node in gated}

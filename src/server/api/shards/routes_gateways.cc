@@ -26,9 +26,12 @@ void AwaitReadVerdict(const CallPtr& call) {
       for (const ShardId shard : shards) out.emplace_back(shard.value());
       return out;
     };
-    call->Json(boost::json::serialize(boost::json::object{{"id", std::to_string(verdict->id)},
-                                                          {"behind", list(verdict->behind)},
-                                                          {"covered", list(verdict->covered)}}));
+    call->Json(boost::json::serialize(boost::json::object{
+        {"id", std::to_string(verdict->id)},
+        {"behind", list(verdict->behind)},
+        {"covered", list(verdict->covered)},
+        {"down-servers", boost::json::value_from(verdict->down.servers)},
+        {"down-data-nodes", boost::json::value_from(verdict->down.data_nodes)}}));
   };
   call->context().data.verdicts.Hold(std::move(request));
 }
