@@ -44,6 +44,9 @@ Usage: influxd-gateway run [flags]
   -meta-servers LIST
                     the meta servers to ask while the node has no list of them, as on an empty disk;
                     separate them with commas (default: $INFLUXD_GATEWAY_META_SERVERS)
+  -refusal-socket PATH
+                    while this socket exists, ask it to refuse the node's connections to hosts that
+                    are off (default: $INFLUXD_GATEWAY_REFUSAL_SOCKET, which the systemd unit sets)
 
 The gateway listens only while the node does. See docs/gateway.md.
 )";
@@ -56,6 +59,7 @@ struct Flags {
   std::string node;
   std::string metrics;
   std::string meta_servers;
+  std::string refusal_socket;
 };
 
 std::string Variable(const char* name) {
@@ -122,6 +126,7 @@ Status Serve(const Flags& flags, const sigset_t& signals) {
   const auto servers = gateway::ParseServerList(flags.meta_servers);
   if (!servers) return Annotate(servers.error(), "-meta-servers or INFLUXD_GATEWAY_META_SERVERS");
   options->default_servers = *servers;
+  options->refusal_socket = flags.refusal_socket;
   options->first_start = SystemRandom().Next() >> 1U;
   const auto loop = EventLoop::Create(clock);
   if (!loop) return tl::unexpected(loop.error());
@@ -186,6 +191,7 @@ int Main(const std::vector<std::string>& arguments) {
   const std::string command = at == 1 ? arguments[0] : "";
   Flags flags;
   flags.meta_servers = Variable("INFLUXD_GATEWAY_META_SERVERS");
+  flags.refusal_socket = Variable("INFLUXD_GATEWAY_REFUSAL_SOCKET");
   const Status parsed = GoFlags()
                             .String("config", &flags.config)
                             .String("hostname", &flags.hostname)
@@ -193,6 +199,7 @@ int Main(const std::vector<std::string>& arguments) {
                             .String("node", &flags.node)
                             .String("metrics", &flags.metrics)
                             .String("meta-servers", &flags.meta_servers)
+                            .String("refusal-socket", &flags.refusal_socket)
                             .Parse(arguments, &at);
   if (command == "help" || (!parsed && parsed.error().code == ErrorCode::kNotFound)) {
     std::fputs(kUsage, stdout);

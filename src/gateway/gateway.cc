@@ -24,12 +24,14 @@ Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, 
       buffer_(kReadBufferBytes),
       environment_{loop, shared_, options_.node, options_.tls.get(), buffer_},
       watch_(loop, options_.node, shared_, [this] { FollowNode(); }),
+      down_watch_(loop, shared_, options_.refusal_socket),
       poller_({loop.clock(),
                [&loop](Instant when, Task task) {
                  loop.Post([&loop, when, task = std::move(task)] { loop.RunAt(when, task); });
                },
                sender, files, options_.config, shared_.gate, [this] { AdvanceAll(); },
-               options_.default_servers}) {}
+               options_.default_servers,
+               [this](const wire::DownMembers& down) { down_watch_.Note(down); }}) {}
 
 void Gateway::Start() {
   poller_.Update();

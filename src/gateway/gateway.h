@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "gateway/connection.h"
+#include "gateway/down_watch.h"
 #include "gateway/node_watch.h"
 #include "gateway/verdict_poller.h"
 
@@ -29,6 +30,7 @@ struct GatewayOptions {
   std::shared_ptr<tls::ServerContext> tls{};
   std::uint64_t first_start = 0;               ///< See ReadGate.
   std::vector<std::string> default_servers{};  ///< See PollerEnvironment.
+  std::string refusal_socket{};                ///< See DownWatch.
 };
 
 /// Confined to the loop. Stop the loop and the sender before you destroy it.
@@ -64,6 +66,7 @@ class Gateway {
   Instant log_second_end_ = Instant::min();
   int lines_in_second_ = 0;
   NodeWatch watch_;
+  DownWatch down_watch_;
   VerdictPoller poller_;
 };
 

@@ -33,6 +33,13 @@ std::string SharedState::Metrics() const {
   add("mended_replies_total", "Empty replies that were given their type.", mended);
   add("released_early_total", "Streams that were not held back, for lack of memory.",
       released_early);
+  add("probes_total", "Attempts to connect to members that the leader names as down.", probes);
+  add("address_refusals_total", "Times that a silent address began to be refused to the node.",
+      address_refusals);
+  const std::string refused = begin("address_refused", "1 for each address that is refused now.");
+  for (const std::string& address : refused_addresses) {
+    text += refused + "{address=\"" + address + "\"} 1\n";
+  }
   const std::string name = begin("refusals_total", "Connections that were reset, by reason.");
   for (std::size_t at = 0; at < refusals.size(); ++at) {
     text += name + "{reason=\"" + std::string(Name(static_cast<Refusal>(at))) + "\"} " +

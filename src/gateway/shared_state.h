@@ -9,6 +9,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -50,6 +51,10 @@ struct SharedState {
   std::uint64_t mended = 0;
   std::uint64_t released_early = 0;
   std::array<std::uint64_t, static_cast<std::size_t>(Refusal::kOverloaded) + 1> refusals{};
+
+  std::uint64_t probes = 0;
+  std::uint64_t address_refusals = 0;
+  std::set<std::string> refused_addresses{};  ///< Numeric. The node cannot connect to them now.
 
   void Count(Refusal refusal) { ++refusals.at(static_cast<std::size_t>(refusal)); }
   /// In the text format of Prometheus.

@@ -131,6 +131,10 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
     log::Info("Got a verdict", {{"leader", leader_}});
   env_.gate.NoteVerdict(start_, {SortedShardsIn(body, "behind"), SortedShardsIn(body, "covered")},
                         asked_at, now);
+  if (env_.on_down_members) {
+    env_.on_down_members(
+        {http::JsonTexts(body, "down-servers"), http::JsonTexts(body, "down-data-nodes")});
+  }
   // The pause bounds the load if two gateways claim one node, and end each other's requests.
   env_.run_at(asked_at + kBetweenPollRounds / 5, UnlessSuperseded([this] { Ask(); }));
   env_.on_change();

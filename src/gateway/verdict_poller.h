@@ -32,6 +32,8 @@ struct PollerEnvironment {
   ReadGate& gate;
   Task on_change;  ///< Runs after a verdict, and at the end of a wait for one.
   std::vector<std::string> default_servers{};  ///< They are asked while the node names none.
+  /// Runs with each verdict. Optional.
+  std::function<void(const wire::DownMembers&)> on_down_members = nullptr;
 };
 
 /// Confined to the loop.
