@@ -39,7 +39,8 @@ struct QuerierNode {
   Duration clock_offset{};  ///< Its clock minus this server's, as far as is known.
   /// It is a former holder, and would now recompute results from a shard that is about to expire.
   bool has_expiring_sources = false;
-  bool is_ahead = false;  ///< Its clock is far ahead of most hosts.
+  bool is_ahead = false;    ///< Its clock is far ahead of most hosts.
+  bool is_damaged = false;  ///< Its queries miss the points of a copy that another owner has.
 
   [[nodiscard]] bool is_absent() const {
     return state == QuerierState::kDown || state == QuerierState::kHung;

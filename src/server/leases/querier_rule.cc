@@ -112,10 +112,11 @@ bool QuerierRule::IsBetweenRuns(const QuerierSituation& at, NodeId node) const {
 }
 
 bool QuerierRule::MustYield(const QuerierSituation& at) const {
-  if (roster_.AheadSince(at, at.lease.owner) == 0) return false;
+  const bool is_ahead = roster_.AheadSince(at, at.lease.owner) != 0;
+  if (!is_ahead && !at.facts.Of(at.lease.owner).is_damaged) return false;
   const std::optional<NodeId> successor = Successor(at, {});
   return successor && roster_.AheadSince(at, *successor) == 0 &&
-         roster_.LastRequest(at, *successor);
+         (is_ahead || !at.facts.Of(*successor).is_damaged) && roster_.LastRequest(at, *successor);
 }
 
 bool QuerierRule::IsHolderGone(const QuerierSituation& at) const {
@@ -288,7 +289,7 @@ std::optional<NodeId> QuerierRule::Successor(const QuerierSituation& at, Duratio
   // A former holder is the last choice, because it would also recompute the results of points that
   // a user has deleted. An owner of the shards needs no pause when another node stops.
   using Rank =
-      std::tuple<bool, bool, bool, bool, bool, std::size_t, std::int64_t, Duration, NodeId>;
+      std::tuple<bool, bool, bool, bool, bool, bool, std::size_t, std::int64_t, Duration, NodeId>;
   std::optional<Rank> best;
   for (const auto& [id, node] : at.facts.nodes) {
     if (id == at.lease.owner || !node.is_ready() || MayOverwrite(at, id) ||
@@ -298,6 +299,7 @@ std::optional<NodeId> QuerierRule::Successor(const QuerierSituation& at, Duratio
     const std::optional<WallTime> remembered = roster_.RememberedRun(at, id);
     const std::optional<Instant> asked_at = roster_.LastRequest(at, id);
     const Rank rank{roster_.AheadSince(at, id) != 0,
+                    node.is_damaged,
                     node.is_draining,
                     !handover_ || handover_->to != id,
                     remembered.has_value(),
@@ -315,9 +317,10 @@ std::optional<NodeId> QuerierRule::PlannedSuccessor(const QuerierSituation& at) 
   const std::optional<NodeId> best = Successor(at, Duration(at.lease.duration));
   // Such a node would compute nothing, and would yield the lease again.
   if (best && roster_.AheadSince(at, *best) != 0) return std::nullopt;
-  // Two draining nodes would hand the lease back and forth.
-  const bool is_pointless =
-      best && at.facts.Of(*best).is_draining && !at.facts.Of(at.lease.owner).is_in_maintenance;
+  // A draining or damaged node would hand the lease back.
+  const bool is_pointless = best &&
+                            (at.facts.Of(*best).is_draining || at.facts.Of(*best).is_damaged) &&
+                            !at.facts.Of(at.lease.owner).is_in_maintenance;
   return is_pointless ? std::nullopt : best;
 }
 

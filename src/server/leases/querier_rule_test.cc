@@ -244,6 +244,21 @@ TEST(QuerierRule, AHolderThatWasCutOffForLongCanBecomeUnsafe) {
   EXPECT_TRUE(world.unsafe().stopped_since);
 }
 
+TEST(QuerierRule, ADamagedHolderYieldsOnlyToANodeThatIsNotDamaged) {
+  QuerierWorld world({kNodeA, kNodeB});
+  const auto holder_later = [&] {
+    world.Run(seconds(20));
+    return world.lease().owner;
+  };
+  ASSERT_EQ(holder_later(), kNodeA);
+  world.facts.nodes[kNodeA].is_damaged = world.facts.nodes[kNodeB].is_damaged = true;
+  EXPECT_EQ(holder_later(), kNodeA);
+  world.facts.nodes[kNodeB].is_damaged = false;
+  EXPECT_EQ(holder_later(), kNodeB);
+  world.facts.nodes[kNodeB].is_draining = true;
+  EXPECT_EQ(holder_later(), kNodeB);
+}
+
 TEST(QuerierRule, AHolderThatRanAheadYieldsAndIsTheLastChoiceUntilItRestarts) {
   QuerierWorld world({kNodeA, kNodeB, kNodeC});
   const auto holder_later = [&] {
