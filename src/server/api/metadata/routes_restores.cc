@@ -15,6 +15,7 @@
 #include "server/api/metadata/old_tools.h"
 #include "server/api/on_worker.h"
 #include "server/api/shards/job_parameters.h"
+#include "server/census/census.h"
 #include "wire/command_codec.h"
 
 namespace almanac::server::routes {
@@ -87,6 +88,29 @@ void ExecuteRestoreCommand(const CallPtr& call, const model::Command& command) {
       });
 }
 
+/// Records which shards have points, so that a loss right after the restore is noticed. Blocks.
+void FinishWithLoadedShards(const CallPtr& call, model::FinishRestore command) {
+  const auto census = call->context().data.census.Refresh();
+  if (!census) return call->Fail(census.error());
+  const auto note = [&](auto&, auto&, const model::RestoredShard& shard) {
+    model::ShardNote loaded{shard.id};
+    for (const NodeId owner : shard.owners) {
+      const DataNodeReport* node = (*census)->Find(owner);
+      const ListedCopy* copy =
+          node != nullptr && node->listing ? node->listing->Find(shard.id) : nullptr;
+      if (copy == nullptr || !copy->has_points()) continue;
+      loaded.bytes = std::max(loaded.bytes, copy->bytes);
+      loaded.modified_at = std::max(loaded.modified_at, copy->modified_at);
+    }
+    if (loaded.bytes > 0) command.loaded.push_back(loaded);
+  };
+  command.loaded.clear();
+  if (const model::OpenRestore* restore = model::RestoresOf(*(*census)->cluster).Find(command.id)) {
+    model::ForEachRestoredShard(restore->plan->databases, note);
+  }
+  ExecuteRestoreCommand(call, std::move(command));
+}
+
 }  // namespace
 
 void ShowRestores(const CallPtr& call) {
@@ -110,6 +134,11 @@ void ChangeRestore(const CallPtr& call) {
   const auto execute = [call] {
     const auto command = wire::DecodeCommand(call->request().body, wire::Source::kLog);
     if (!command) return call->Fail(400, command.error().message);
+    const model::FeatureLevel level = call->context().store.view()->cluster->feature_level();
+    if (const auto* finish = std::get_if<model::FinishRestore>(&*command);
+        finish != nullptr && level >= model::FeatureLevel::kDoubts) {
+      return OnDataWorker(call, [call, own = *finish] { FinishWithLoadedShards(call, own); });
+    }
     ExecuteRestoreCommand(call, *command);
   };
   // Small commands skip the worker's queue, in which the renewal of a hold could come too late.
