@@ -130,7 +130,9 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
                                                          : server::Urgency::kSparing);
                              },
                              [this](Instant since) { return deletes_.FindDeleting(since); }}),
-      losses_(env.shards.auto_refill, {job_store_, census_, observer_, rpc_, env.random}),
+      losses_(env.shards.auto_refill,
+              {job_store_, census_, observer_, server::DiskCalls::Through(rpc_), env.clock,
+               env.random, rpc_.stop()}),
       shards_({.store = env.store,
                .rpc = rpc_,
                .nodes = observer_,

@@ -19,6 +19,7 @@
 
 #include "base/limits.h"
 #include "model/backups/restores.h"
+#include "model/conditions/doubts.h"
 #include "model/conditions/observations.h"
 #include "testing/kits/samples.h"
 #include "wire/data_codec.h"
@@ -133,6 +134,19 @@ TEST(SnapshotCodec, KeepsNotesOnShards) {
   const model::Cluster cluster({}, state);
   ExpectIdentity(cluster);
   EXPECT_EQ(*model::ObservationsOf(**DecodeSnapshot(Encode(cluster))).notes.Find(note.shard), note);
+}
+
+TEST(SnapshotCodec, KeepsTheRecordOfCopies) {
+  const model::Doubt doubt{model::DoubtCause::kUnopened, LogIndex(5), 6, model::JobId(7), -8, 9};
+  const model::CopyState copy{ShardId(1), NodeId(2), LogIndex(3), -4, {doubt}};
+  model::Observations observations;
+  PutState(observations.copies, copy);
+  model::PrivateState state;
+  state.feature_level = model::FeatureLevel::kDoubts;
+  state.observations = std::make_shared<const model::Observations>(observations);
+  const model::Cluster cluster({}, state);
+  ExpectIdentity(cluster);
+  EXPECT_EQ(model::ObservationsOf(**DecodeSnapshot(Encode(cluster))).copies.at(0).value, copy);
 }
 
 TEST(SnapshotCodec, TheEpochIsATimeLikeAnyOther) {

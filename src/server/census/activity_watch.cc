@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/numbers.h"
-#include "model/conditions/observations.h"
 
 namespace almanac::server {
 namespace {
@@ -40,8 +39,8 @@ std::map<ShardId, std::uint64_t> PointsStoredBetween(const datanode::NodeStatist
 
 }  // namespace
 
-void ActivityWatch::WatchedNode::Count(const model::Cluster& cluster, const CallTiming& timing,
-                                       NodeActivity* next, SuspectShards* missed) {
+std::uint64_t ActivityWatch::WatchedNode::Count(const model::Cluster& cluster,
+                                                const CallTiming& timing, NodeActivity* next) {
   const datanode::NodeStatistics none;
   const datanode::NodeStatistics& now = next->statistics;
   const bool has_restarted = activity && timing.has_new_counters;
@@ -55,14 +54,9 @@ void ActivityWatch::WatchedNode::Count(const model::Cluster& cluster, const Call
   const std::uint64_t failed = writes.Observe(cluster, before, now, span, timing.asked_at);
   next->write_fault = writes.fault();
   next->is_suspect = writes.is_suspect();
-  if (const std::optional<WriteFault>& fault = next->write_fault) {
-    for (const ShardId shard : fault->shards) {
-      if (failed > 0 || !missed->Contains(shard)) missed->Add(shard, timing.received);
-    }
-  }
   if (!has_baseline) {
     totals = {{timing.asked_at}};
-    return;
+    return failed;
   }
   const Totals& last = totals.back();
   Totals sums{timing.asked_at,
@@ -76,6 +70,7 @@ void ActivityWatch::WatchedNode::Count(const model::Cluster& cluster, const Call
   }
   totals.push_back(std::move(sums));
   while (timing.asked_at - totals[1].at >= kRateSpan) totals.pop_front();
+  return failed;
 }
 
 std::optional<WorkloadRates> ActivityWatch::WatchedNode::Rates() const {
@@ -136,19 +131,18 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
   const bool has_restarted = watched.activity
                                  ? timing.has_new_counters
                                  : seen != nullptr && seen->presence.returned_at >= watched.hung_at;
-  SuspectShards& missed = missed_.Of(node);
   if (std::exchange(watched.hung_at, std::nullopt) && has_restarted) {
-    for (const ShardId shard : HotShardsOf(report, node)) missed.Add(shard, timing.received);
+    for (const ShardId shard : HotShardsOf(report, node)) missed_.Add({shard, node});
   }
   missed_.ObserveSender(report, node, watched.activity.get(), next, has_restarted);
-  watched.Count(*report.cluster, timing, &next, &missed);
+  const bool has_failed = watched.Count(*report.cluster, timing, &next) > 0;
+  if (const std::optional<WriteFault>& fault = next.write_fault) {
+    for (const ShardId shard : fault->shards) {
+      missed_.Add({.shard = shard, .node = node, .is_new = has_failed});
+    }
+  }
   for (const auto& [target, shard] : watched.queues.Observe(report, &next)) {
-    // A drop that an earlier leader has noted may have been meant for any owner.
-    const model::ShardNote* note = model::ObservationsOf(*report.cluster).notes.Find(shard);
-    const bool is_first =
-        !dropped_.Contains(shard) && (note == nullptr || !note->has_dropped_handoff);
-    if (is_first || dropped_for_.contains(shard)) dropped_for_[shard].insert(target);
-    dropped_.Add(shard, timing.received);
+    missed_.Add({shard, target, model::DoubtCause::kDroppedHandoff});
   }
   next.workload = {timing.received, watched.Rates(), next.statistics.series, 0,
                    next.pending.size()};
@@ -186,10 +180,6 @@ void ActivityWatch::Fill(CensusReport* report) {
     }
   }
   missed_.Fill(report);
-  report->dropped_handoff = dropped_.Update(*report->cluster);
-  std::erase_if(dropped_for_,
-                [this](const auto& entry) { return !dropped_.Contains(entry.first); });
-  report->dropped_for = dropped_for_;
 }
 
 }  // namespace almanac::server

@@ -11,7 +11,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "server/census/census_report.h"
@@ -39,7 +38,7 @@ class ActivityWatch {
   /// down.
   void Observe(NodeId node, datanode::NodeStatistics statistics, const CallTiming& timing,
                const CensusReport& report);
-  /// Sets the report's dropped handoff, and what the statistics say of each node.
+  /// Sets the report's missed writes, and what the statistics say of each node.
   /// Forgets the nodes that are not in the report.
   void Fill(CensusReport* report);
 
@@ -65,8 +64,9 @@ class ActivityWatch {
     QueueWatch queues;
     std::deque<Totals> totals;  ///< One entry for each recent response, oldest first.
 
-    void Count(const model::Cluster& cluster, const CallTiming& timing, NodeActivity* next,
-               SuspectShards* missed);
+    /// Returns the number of writes that have failed since the previous response.
+    std::uint64_t Count(const model::Cluster& cluster, const CallTiming& timing,
+                        NodeActivity* next);
     [[nodiscard]] std::optional<WorkloadRates> Rates() const;
     [[nodiscard]] std::map<ShardId, double> ShardRates() const;
   };
@@ -77,8 +77,6 @@ class ActivityWatch {
   Instant leads_since_{};
   std::map<NodeId, WatchedNode> nodes_;
   MissedWrites missed_;
-  SuspectShards dropped_;
-  std::map<ShardId, std::set<NodeId>> dropped_for_;
 };
 
 }  // namespace almanac::server

@@ -5,9 +5,7 @@
 #include <functional>
 
 #include <gtest/gtest.h>
-
-#include "model/conditions/disks.h"
-#include "model/conditions/observations.h"
+#include <algorithm>
 
 namespace almanac::server {
 namespace {
@@ -25,12 +23,11 @@ class ActivityWatchTest : public ::testing::Test {
     report_.nodes.resize(2);
     report_.nodes[0].node.id = kWatched;
     target().node.id = kTarget;
-    report_.cluster = ClusterWithVerdictAt(0);
+    report_.cluster = ClusterWithTheShard();
     Restart();
   }
 
-  static std::shared_ptr<const model::Cluster> ClusterWithVerdictAt(
-      std::int64_t compared_at, std::vector<NodeId> missed_by = {}) {
+  static std::shared_ptr<const model::Cluster> ClusterWithTheShard() {
     model::ShardGroup group;
     group.shards = {{kShard, std::vector<model::ShardOwner>{{kWatched, {}}, {kTarget, {}}}, {}}};
     model::RetentionPolicy policy;
@@ -39,12 +36,7 @@ class ActivityWatchTest : public ::testing::Test {
     database.retention_policies = model::NamedList<model::RetentionPolicy>::FromVector({policy});
     model::PublicState state = model::EmptyCluster()->public_state();
     state.databases = model::NamedList<model::Database>::FromVector({database});
-    model::Observations observations;
-    observations.verdicts.Set(kShard, {kShard, 0, compared_at});
-    observations.notes.Set(kShard, {.shard = kShard, .missed_by = std::move(missed_by)});
-    model::PrivateState notes = model::EmptyCluster()->private_state();
-    notes.observations = std::make_shared<const model::Observations>(std::move(observations));
-    return std::make_shared<const model::Cluster>(state, notes);
+    return std::make_shared<const model::Cluster>(state, model::EmptyCluster()->private_state());
   }
 
   DataNodeReport& target() { return report_.nodes[1]; }
@@ -81,6 +73,11 @@ class ActivityWatchTest : public ::testing::Test {
   std::optional<WriteFailure> CauseAfter(int count, const std::function<void()>& step = [] {}) {
     const std::optional<WriteFault> fault = After(count, step).write_fault;
     return fault ? std::optional(fault->cause) : std::nullopt;
+  }
+  [[nodiscard]] bool HasMissed(NodeId node, model::DoubtCause cause) const {
+    return std::ranges::any_of(report_.missed_writes, [&](const MissedWrite& write) {
+      return write.shard == kShard && write.node == node && write.cause == cause;
+    });
   }
   bool IsStalledAfter(int count, const std::function<void()>& step = [] {}) {
     return After(count, step).stalled.contains(kTarget);
@@ -271,13 +268,12 @@ TEST_F(ActivityWatchTest, ARestartThatEndsAHangMayLoseWritesToHotShards) {
     report_.nodes[0].is_hung = false;
     if (restarts) Restart();
     After(1);
-    return report_.nodes[0].missed_writes.contains(kShard);
+    return HasMissed(kWatched, model::DoubtCause::kMissedWrites);
   };
   EXPECT_FALSE(has_missed(true, false, true)) << "the blocked writes have gone through";
   EXPECT_FALSE(has_missed(false, true, true));
   EXPECT_FALSE(has_missed(true, true, false));
   EXPECT_TRUE(has_missed(true, true, true));
-  report_.cluster = ClusterWithVerdictAt(wall().unix_nanos + 1);
   EXPECT_FALSE(has_missed(false, false, true));
 }
 
@@ -292,72 +288,7 @@ TEST_F(ActivityWatchTest, ALeaderThatWasElectedDuringAHangNoticesTheRestart) {
   report_.nodes[0].is_hung = false;
   report_.nodes[0].presence.returned_at = now_ + 1s;
   After(1);
-  EXPECT_TRUE(report_.nodes[0].missed_writes.contains(kShard));
-}
-
-TEST_F(ActivityWatchTest, ARecordedMissLastsUntilAComparisonByThisLeader) {
-  const std::int64_t on_a_fast_clock = wall().unix_nanos + Duration(1h).count();
-  report_.taken_at_wall = wall();
-  report_.cluster = ClusterWithVerdictAt(on_a_fast_clock, {kTarget});
-  After(1);
-  EXPECT_TRUE(report_.nodes[0].missed_writes.empty());
-  EXPECT_GE(target().missed_writes.at(kShard).unix_nanos, on_a_fast_clock);
-  EXPECT_TRUE(target().recovered_writes.empty());
-  for (int round = 0; round < 2; ++round) {
-    report_.cluster = ClusterWithVerdictAt(wall().unix_nanos, {kTarget});
-    After(1);
-    EXPECT_TRUE(target().missed_writes.empty());
-    EXPECT_TRUE(target().recovered_writes.contains(kShard));
-  }
-}
-
-TEST_F(ActivityWatchTest, ACopyThatIsCreatedAgainAfterARestartHasLostItsPoints) {
-  const auto is_marked = [this](bool restarts, std::uint64_t bytes, datanode::ShardCounters after) {
-    for (DataNodeReport& node : report_.nodes) {
-      node.listing = std::make_shared<const ShardListing>(
-          ShardListing{.copies = {{.shard = kShard,
-                                   .bytes = node.node.id == kWatched ? bytes : 100,
-                                   .seen_since = now_,
-                                   .modified_at = wall().unix_nanos + 1}},
-                       .asked_at = now_,
-                       .cluster = report_.cluster});
-    }
-    After(1);
-    if (restarts) Restart();
-    report_.nodes[0].presence.returned_at = now_;
-    shard() = after;
-    After(1);
-    return report_.nodes[0].missed_writes.contains(kShard);
-  };
-  EXPECT_FALSE(is_marked(false, 100, {.fields_created = 1})) << "it has only paused";
-  EXPECT_FALSE(is_marked(true, 6, {.fields_created = 1})) << "it had no points";
-  EXPECT_FALSE(is_marked(true, 100, {.fields_created = 1, .files = 1}));
-  EXPECT_FALSE(is_marked(true, 100, {.fields_created = 1, .cache_writes = 1}));
-  EXPECT_TRUE(is_marked(true, 100, {.fields_created = 1}));
-}
-
-TEST_F(ActivityWatchTest, AFirstListingShowsThatACopyWithRecordedFilesHasVanished) {
-  const auto is_marked = [this](std::vector<ShardId> flushed) {
-    model::Observations observations;
-    observations.notes.Set(kShard, {.shard = kShard, .bytes = 100});
-    model::PrivateState state = report_.cluster->private_state();
-    state.observations = std::make_shared<const model::Observations>(std::move(observations));
-    state.disks = std::make_shared<const model::Disks>(
-        model::Disks{{{.node = kWatched, .flushed = std::move(flushed)}}});
-    report_.cluster =
-        std::make_shared<const model::Cluster>(report_.cluster->public_state(), state);
-    for (DataNodeReport& node : report_.nodes) {
-      std::map<ShardId, datanode::HeldShard> held;
-      if (node.node.id == kTarget) held[kShard].size_bytes = 100;
-      ShardListing listing{.copies = {}, .asked_at = now_, .cluster = report_.cluster};
-      listing.Fill(node.node.id, held, nullptr, now_);
-      node.listing = std::make_shared<const ShardListing>(std::move(listing));
-    }
-    After(1);
-    return report_.nodes[0].missed_writes.contains(kShard);
-  };
-  EXPECT_FALSE(is_marked({})) << "its first points may wait in a handoff queue";
-  EXPECT_TRUE(is_marked({kShard}));
+  EXPECT_TRUE(HasMissed(kWatched, model::DoubtCause::kMissedWrites));
 }
 
 TEST_F(ActivityWatchTest, AFirstAttemptThatHangsOnAFrozenTargetIsNoDelivery) {
@@ -398,14 +329,11 @@ TEST_F(ActivityWatchTest, AnOutageOfTheTargetDoesNotCount) {
   EXPECT_FALSE(IsStalledAfter(1, [this] { node_.handoff.queues.clear(); }));
 }
 
-TEST_F(ActivityWatchTest, ADroppedWriteIsReportedUntilALaterComparison) {
-  report_.cluster = ClusterWithVerdictAt(wall().unix_nanos);
+TEST_F(ActivityWatchTest, ADroppedWriteIsReportedOnceWithItsTarget) {
   After(1, [this] { ++queue().dropped; });
-  After(100, [this] { node_.handoff.queues.clear(); });
-  EXPECT_TRUE(report_.dropped_handoff.contains(kShard));
-  report_.cluster = ClusterWithVerdictAt(wall().unix_nanos);
-  After(0);
-  EXPECT_TRUE(report_.dropped_handoff.empty());
+  EXPECT_TRUE(HasMissed(kTarget, model::DoubtCause::kDroppedHandoff));
+  After(1);
+  EXPECT_TRUE(report_.missed_writes.empty());
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "model/lookups.h"
 #include "model/placement/placement.h"
 #include "server/announcements/secret_marks.h"
+#include "server/census/copy_review.h"
 
 namespace almanac::server {
 namespace {
@@ -92,6 +93,7 @@ bool HasAnyLeft(const CensusReport& last, const CensusReport& next) {
 
 Census::Census(CensusEnvironment environment)
     : env_(std::move(environment)),
+      review_(std::make_shared<const CopyReview>()),
       report_(std::make_shared<const CensusReport>(
           CensusReport{model::EmptyCluster(), {}, std::make_shared<const ShardTally>()})),
       rounds_("census", 1, 1),
@@ -316,6 +318,12 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
   out.down_since = contact.down_since;
   out.uploaded_at = contact.uploaded_at;
   out.listing = contact.listing;
+  if (auto read = env_.nodes.LastStatistics(node.tcp_address);
+      leads_since_ && read.value && StartOf(*read.value) != 0 &&
+      read.incarnation == out.incarnation &&
+      read.asked_at >= std::max(leads_since_, out.presence.returned_at)) {
+    out.reading = std::move(read);
+  }
   return out;
 }
 
@@ -329,6 +337,7 @@ void Census::Publish() {
   next.taken_at_wall = env_.clock.WallNow();
   next.leads_since = next.taken_at;
   if (current_role == CensusRole::kLeader) {
+    if (!leads_since_) Hurry();  // The review of the copies needs listings of this term.
     leads_since_ = next.leads_since = leads_since_.value_or(next.taken_at);
   } else {
     leads_since_.reset();
@@ -372,6 +381,9 @@ void Census::ClassifyShards(CensusReport* draft) {
     for (UnownedCopy& copy : node.unowned) {
       copy.is_refused = env_.is_copy_refused && env_.is_copy_refused(copy.shard, node.node.id);
     }
+  }
+  if (leads_since_) {
+    review_ = next.review = std::make_shared<const CopyReview>(ReviewCopies(*review_, next));
   }
   next.shards = env_.tally(*last, next);
   tally_took_ = env_.clock.Now() - began;

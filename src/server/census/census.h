@@ -111,6 +111,9 @@ class Census {
   /// even if the periodic reads are off. Takes 10 s at most, and longer only for very large nodes.
   [[nodiscard]] ReportResult RefreshActivity(Instant not_before, Urgency urgency);
 
+  /// Makes a new report from what is known, and calls no node. Call it on a worker.
+  void Publish();
+
   /// Makes the next background round list the shards of every node that it contacts.
   void Hurry() { is_hurried_ = true; }
 
@@ -170,7 +173,6 @@ class Census {
   /// kFirstWriteSpread and lists them once more, provided that the deadline allows it.
   void ListEverything(Duration patience, Deadline deadline);
   [[nodiscard]] ReportResult Outcome() const;
-  void Publish();
   /// Sets what follows from the listings and the metadata.
   void ClassifyShards(CensusReport* draft);
   /// Whether a node has left or gone down since the last report.
@@ -220,11 +222,12 @@ class Census {
 
   Instant incarnation_check_due_ = Instant::min();  ///< Confined to Tick().
 
-  WaitableMutex publishing_;  ///< Guards the next four. Never held while waiting for a node.
+  WaitableMutex publishing_;  ///< Guards the next five. Never held while waiting for a node.
   Digest contacts_digest_{};  ///< Of the metadata that `contacts_` were made from.
   std::optional<Instant> leads_since_;
   ActivityWatch watch_{env_.watches_activity};
   CatchUpWatch catch_up_;
+  std::shared_ptr<const CopyReview> review_;  ///< The newest one, even from an earlier term.
   std::atomic<Duration> tally_took_{};
 
   mutable std::mutex mutex_;  ///< Guards the next three, and the fields of each Contact but `node`.

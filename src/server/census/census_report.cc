@@ -9,51 +9,10 @@
 #include "base/numbers.h"
 #include "datanode/listing_hash.h"
 #include "datanode/marker.h"
-#include "model/conditions/observations.h"
 #include "model/lookups.h"
 #include "server/census/lost_shards.h"
 
 namespace almanac::server {
-namespace {
-
-bool AwaitsRepair(const model::Cluster& cluster, NodeId node, ShardId shard) {
-  const model::ShardNote* note = model::ObservationsOf(cluster).notes.Find(shard);
-  const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard);
-  return (note != nullptr && std::ranges::count(note->missed_by, node) > 0) ||
-         (verdict != nullptr &&
-          std::ranges::count(verdict->incomplete, node, &model::IncompleteCopy::node) > 0);
-}
-
-/// A shard stays in the result if a write creates its copy again, until that copy is repaired.
-std::set<ShardId> FindUnopened(NodeId node, const ShardListing& listing,
-                               const ShardListing* previous) {
-  const model::Cluster& cluster = *listing.cluster;
-  std::set<ShardId> shards;
-  if (previous == nullptr) {
-    ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
-      if (!shard.owners.Contains(node) || listing.Find(shard.id) != nullptr) return;
-      if (HasHadPoints(cluster, shard.id) || HistoryOfFiles(cluster, node, shard.id).has_had_files)
-        shards.insert(shard.id);
-    });
-  } else {
-    for (const ShardId shard : previous->unopened) {
-      if (previous->Find(shard) == nullptr || AwaitsRepair(cluster, node, shard))
-        shards.insert(shard);
-    }
-    for (const ShardId shard : listing.lost) {
-      if (listing.follows_absence && previous->Find(shard) != nullptr) shards.insert(shard);
-    }
-  }
-  // A change of disk has conditions of its own.
-  std::erase_if(shards, [&](ShardId shard) {
-    const model::ShardView found = model::FindShard(cluster, shard);
-    return !found || !found.owners->Contains(node) || listing.disk.kind >= model::DiskKind::kNew ||
-           model::DisksOf(cluster).IsDisplaced(shard, node);
-  });
-  return shards;
-}
-
-}  // namespace
 
 void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard>& listed,
                         const ShardListing* previous, Instant now) {
@@ -71,42 +30,20 @@ void ShardListing::Fill(NodeId node, const std::map<ShardId, datanode::HeldShard
                         .unix_nanos});
     if (is_marker) continue;
     ListedCopy& copy = copies.back();
-    copy.is_unreadable = copy.has_error || HistoryOfFiles(*cluster, node, shard).is_unloaded;
     copy.stays_unreadable =
-        copy.is_unreadable && (follows_absence || (before != nullptr && before->is_unreadable));
+        copy.has_error && (follows_absence || (before != nullptr && before->has_error));
     bytes += held.size_bytes;
     const model::ShardView known = model::FindShard(*cluster, shard);
     if (known && known.database->name == kMonitorDatabaseName) internal_bytes += held.size_bytes;
   }
   disk = IdentifyDisk(RecordedEpoch(*cluster, node), *this, std::nullopt);
-  if (previous == nullptr) {
-    unopened = FindUnopened(node, *this, nullptr);
-    // Recorded files prove that an earlier leader saw the copy. Others may only await handoff.
-    for (const ShardId shard : unopened) {
-      if (HistoryOfFiles(*cluster, node, shard).has_had_files) lost.push_back(shard);
-    }
-    return;
-  }
+  if (previous == nullptr) return;
   // The leader creates a marker before it records it. Meanwhile, the changed disk looks like one
   // whose metadata was rolled back.
   if (disk.kind == model::DiskKind::kSame && disk.shown == 0 &&
       previous->disk.kind >= model::DiskKind::kNew && previous->disk.recorded == disk.recorded) {
     disk.kind = model::DiskKind::kOld;
   }
-  const auto check = [&](ShardId shard) {
-    if (listed.contains(shard)) return;
-    const auto owns = [&](const model::Cluster& version) {
-      const model::ShardView found = model::FindShard(version, shard);
-      return found && found.is_live && found.owners->Contains(node);
-    };
-    if (owns(*cluster) && owns(*previous->cluster)) lost.push_back(shard);
-  };
-  std::ranges::for_each(previous->lost, check);
-  for (const ListedCopy& copy : previous->copies) {
-    if (copy.has_points()) check(copy.shard);
-  }
-  std::ranges::sort(lost);
-  unopened = FindUnopened(node, *this, previous);
 }
 
 const ListedCopy* ShardListing::Find(ShardId shard) const {

@@ -24,6 +24,7 @@
 #include "datanode/fixed_texts.h"
 #include "datanode/node_observer.h"
 #include "model/cluster.h"
+#include "model/conditions/doubts.h"
 #include "server/census/activity.h"
 #include "server/census/disk_identity.h"
 #include "server/census/presence.h"
@@ -48,8 +49,7 @@ struct ListedCopy {
   std::uint64_t version = 0;  ///< A hash that changes with each write, flush and compaction.
   bool is_hot = false;        ///< It has unflushed points or uncompacted files, so it will shrink.
   std::int64_t modified_at = 0;  ///< Unix nanoseconds, by the node's clock. 0: unknown.
-  bool is_unreadable = false;    ///< It has an error, or the node has opened it without its files.
-  /// It was also unreadable in the previous listing, or the node has just returned with it.
+  /// It has an error, and also had one in the previous listing, or the node has just returned.
   bool stays_unreadable = false;
 
   /// A job can create a copy with an empty write, which leaves a few bytes in its log.
@@ -62,17 +62,11 @@ struct ShardListing {
   std::uint64_t bytes = 0;         ///< Of all copies, owned or not.
   Instant asked_at;
   std::shared_ptr<const model::Cluster> cluster;  ///< The metadata at `asked_at`.
-  /// Shards that the node owns, listed earlier, and lists no more. By rising id.
-  std::vector<ShardId> lost{};
-  std::uint64_t internal_bytes = 0;   ///< The part of `bytes` in `_internal`.
-  std::vector<ListedCopy> markers{};  ///< They are not in `copies`.
+  std::uint64_t internal_bytes = 0;               ///< The part of `bytes` in `_internal`.
+  std::vector<ListedCopy> markers{};              ///< They are not in `copies`.
   /// The result of comparing `markers` with the disk that `cluster` records for the node.
   DiskFinding disk{};
   bool follows_absence = false;  ///< The node has been away since its previous listing.
-  /// Shards with points that the node has not listed since an absence, or since this server first
-  /// saw it: it has failed to open them. A copy that vanishes at another time may have been
-  /// dropped.
-  std::set<ShardId> unopened{};
 
   [[nodiscard]] const ListedCopy* Find(ShardId shard) const;
   /// Whether it omits a shard that `node` owned, and that had points, at the time of the listing.
@@ -131,12 +125,9 @@ struct DataNodeReport {
   bool hides_statistics = false;
   /// The statistics exceed a size limit, and stay unreadable until the node has fewer shards.
   bool has_too_many_statistics = false;
-  /// On the leader: the shards of which it may lack writes (missed_writes.h), and when that was
-  /// last seen. An entry ends when the replicas are found equal afterwards.
-  std::map<ShardId, WallTime> missed_writes{};
-  /// On the leader: the shards that have left `missed_writes`, but whose missed writes are still
-  /// recorded in the replicated state.
-  std::set<ShardId> recovered_writes{};
+  /// On the leader: the newest statistics that any caller has got from the node's present process
+  /// in this term, even if the periodic reads are off. The value is null if there are none.
+  datanode::Observed<datanode::NodeStatistics> reading{};
   /// Set if its last response to a ping came through a gateway; see wire::kGatewayHeader.
   std::optional<std::uint64_t> gateway_start{};
   /// By how much its clock is ahead of most hosts. Zero unless it is off by kClockErrorMax or more.
@@ -189,15 +180,16 @@ struct ShardStanding {
   bool is_replicated = false;   ///< It has several owners.
   /// Its replicas were found equal, and their listings have not changed since.
   bool is_verified = false;
-  /// Owners whose listing lacks the shard, but may predate its first write. A newer one decides.
+  /// Owners whose next listing decides: the last one may predate the shard's first write, or may
+  /// have met a reopening.
   std::vector<NodeId> unconfirmed{};
   /// Owners that lack the newest points for a reason in DataNodeReport, and need no repair so far.
   std::vector<NodeId> behind{};
   /// The owners in `missing` that run on another disk, while a running owner has the shard's
   /// points.
   std::vector<NodeId> displaced{};
-  std::vector<NodeId> unindexed{};   ///< Owners whose index lacks series that their files have.
-  std::vector<NodeId> unreadable{};  ///< The owners in `missing` that cannot open or read a copy.
+  std::vector<NodeId> unindexed{};  ///< Owners whose index lacks series that their files have.
+  std::vector<NodeId> damaged{};    ///< Owners that cannot open or read a copy, or have lost it.
 };
 
 struct ShardFault {
@@ -237,10 +229,19 @@ struct ShardTally {
   std::map<NodeId, std::size_t> displaced{};  ///< By node: the counts of ShardStanding::displaced.
   std::set<NodeId> outdated_listings{};       ///< Nodes whose next listing decides a finding.
   std::vector<std::string> split{};           ///< The databases for which model::IsSplit() holds.
-  /// For each node with a copy that is unopened or stays unreadable: the owners that have a replica
-  /// of such a shard.
+  /// For each node with a damaged copy: the owners that have a replica of such a shard.
   std::map<NodeId, std::set<NodeId>> damaged{};
 };
+
+/// A sign in the statistics that a copy has not received some writes.
+struct MissedWrite {
+  ShardId shard;
+  NodeId node;
+  model::DoubtCause cause = model::DoubtCause::kMissedWrites;
+  bool is_new = true;  ///< If false, the fault lasts, but no further write has failed.
+};
+
+struct CopyReview;
 
 /// Immutable once published.
 struct CensusReport {
@@ -250,11 +251,10 @@ struct CensusReport {
   Instant taken_at{};
   /// The server had a leader and had caught up. Old metadata makes live replicas look like strays.
   bool is_current = true;
-  /// Shards whose handoff queue has dropped a write, and when that was last seen. An entry ends
-  /// when the replicas are found equal afterwards.
-  std::map<ShardId, WallTime> dropped_handoff{};
-  /// For those of these shards for which it is known: the nodes that the writes were meant for.
-  std::map<ShardId, std::set<NodeId>> dropped_for{};
+  std::vector<MissedWrite> missed_writes{};  ///< Those found since the previous report.
+  /// What the leader has concluded about the copies, and may not have committed yet. Null on other
+  /// servers. Read it through copy_review.h.
+  std::shared_ptr<const CopyReview> review{};
   WallTime taken_at_wall{};
   Instant leads_since{};  ///< On a follower, the same as `taken_at`.
 

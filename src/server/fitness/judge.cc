@@ -11,6 +11,7 @@
 #include "model/lookups.h"
 #include "model/placement/placement.h"
 #include "server/census/catch_up_watch.h"
+#include "server/census/copy_review.h"
 #include "server/census/job_history.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/claims.h"
@@ -61,6 +62,28 @@ bool LacksMarker(const model::Cluster& cluster, const DataNodeReport& node) {
 
 bool NamesNode(const std::vector<model::IncompleteCopy>& copies, NodeId node) {
   return std::ranges::count(copies, node, &model::IncompleteCopy::node) > 0;
+}
+
+/// Translates the cause of a doubt. The table says what each condition bars.
+Conditions ConditionsOf(model::DoubtCause cause, bool is_omitted) {
+  using Cause = model::DoubtCause;
+  switch (cause) {
+    case Cause::kJoining:
+      return {kJoining};
+    case Cause::kDroppedHandoff:
+      return {kHandoffDropped};
+    case Cause::kVanished:
+      return is_omitted ? Conditions{kMissing, kWritesMissed} : Conditions{kWritesMissed};
+    case Cause::kUnopened:
+    case Cause::kLostPoints:
+      return is_omitted ? Conditions{kMissing, kWritesMissed} : Conditions{kPointsLost};
+    case Cause::kUnloaded:
+      return {kUnreadable};
+    case Cause::kMissedWrites:
+    case Cause::kRecreated:
+      break;
+  }
+  return {kWritesMissed};
 }
 
 }  // namespace
@@ -130,12 +153,32 @@ std::size_t Judge::CountShardsToRefill(NodeId id) const {
   return found == shards_to_refill_->end() ? 0 : found->second;
 }
 
+const std::map<NodeId, JoiningCopies>& Judge::Joining() const {
+  if (joining_) return *joining_;
+  std::map<NodeId, JoiningCopies> found;
+  for (const auto& job : model::JobsOf(cluster()).jobs) {
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      if (!task.is_behind) return false;
+      const model::CopyState state = StateOfCopy(census(), cluster(), task.shard, task.destination);
+      const model::Doubt* doubt = FindDoubt(state, model::DoubtCause::kJoining);
+      const model::ShardView shard = model::FindShard(cluster(), task.shard);
+      if (doubt == nullptr || !shard || !IsKept(*shard.database, *shard.group)) return false;
+      JoiningCopies& own = found[task.destination];
+      if (own.shards.empty() || doubt->opened_in < own.since) own.since = doubt->opened_in;
+      own.shards.push_back(task.shard);
+      return false;
+    });
+  }
+  return joining_.emplace(std::move(found));
+}
+
 Conditions Judge::OfNode(NodeId id) const {
   const DataNodeReport* node = census().Find(id);
   Conditions is = node == nullptr ? MarksOf(id).With({kUnlisted})
                                   : nodes_[static_cast<std::size_t>(node - census().nodes.data())];
   is.Set(kRefilling, CountShardsToRefill(id) > 0);
   is.Set(kDamaged, census().shards && census().shards->damaged.contains(id));
+  is.Set(kLagging, Joining().contains(id));
   return is;
 }
 
@@ -156,8 +199,9 @@ JudgedShard Judge::OfShard(const model::Shard& shard) const {
   AddDisks(&judged);
   if (judged.copies.size() > 1) {
     AddComparisons(shard, &judged);
-    AddMissedWrites(&judged);
+    AddQueues(&judged);
   }
+  AddDoubts(&judged);
   return judged;
 }
 
@@ -174,12 +218,10 @@ void Judge::AddListings(const model::Shard& shard, JudgedShard* judged) const {
     const ShardListing* listing = copy.node->listing.get();
     if (listing == nullptr || copy.conditions.Has(kDown)) continue;
     if (const ListedCopy* listed = listing->Find(shard.id)) {
-      copy.conditions.Set(
-          kUnreadable,
-          listed->has_error || HistoryOfFiles(cluster(), copy.id(), shard.id).is_unloaded);
-    } else if (!IsGivenUp(cluster(), shard.id) &&
-               (std::ranges::binary_search(listing->lost, shard.id) ||
-                (!written_by && listing->OmitsWrittenShard(copy.id(), shard.id)))) {
+      copy.conditions.Set(kUnreadable, listed->has_error);
+      copy.is_damaged = listed->stays_unreadable;
+    } else if (!IsGivenUp(cluster(), shard.id) && !written_by &&
+               listing->OmitsWrittenShard(copy.id(), shard.id)) {
       copy.conditions.Set(kMissing);
     } else if (written_by) {
       const bool is_absent = ProvesAbsence(*listing, copy.id(), shard.id, *written_by);
@@ -238,34 +280,34 @@ void Judge::AddComparisons(const model::Shard& shard, JudgedShard* judged) const
   }
 }
 
-void Judge::AddMissedWrites(JudgedShard* judged) const {
-  const bool has_dropped = HasDroppedHandoff(judged->id);
-  const auto targets = census().dropped_for.find(judged->id);
+void Judge::AddQueues(JudgedShard* judged) const {
   for (JudgedCopy& copy : judged->copies) {
     copy.conditions.Set(kBehind,
                         copy.node->awaits_queues || copy.node->behind.contains(judged->id));
-    copy.conditions.Set(kWritesMissed, copy.node->missed_writes.contains(judged->id));
-    // Writes have created an unopened copy again, so it certainly lacks the earlier points.
-    if (copy.conditions.HasAny({kWritesMissed, kIncomplete}) && copy.node->listing &&
-        copy.node->listing->unopened.contains(judged->id) && !copy.conditions.Has(kMissing)) {
-      copy.conditions.Set(kBehind);
-    }
     copy.conditions.Set(kQueued, queued_.contains({copy.id(), judged->id}));
-    copy.conditions.Set(kHandoffDropped, has_dropped && (targets == census().dropped_for.end() ||
-                                                         targets->second.contains(copy.id())));
   }
 }
 
-// The replicated note does not say when the handoff was dropped. If this leader's census does not
-// have the drop, then either an earlier leader saw it, or the shard has been repaired. Any repair
-// that started under this leader therefore clears the condition.
-bool Judge::HasDroppedHandoff(ShardId shard) const {
-  if (census().dropped_handoff.contains(shard)) return true;
-  const model::ShardNote* note = model::ObservationsOf(cluster()).notes.Find(shard);
-  if (note == nullptr || !note->has_dropped_handoff) return false;
-  const Duration led = census().taken_at - census().leads_since;
-  const model::ShardJob* repair = LastRepairOf(shard);
-  return repair == nullptr || repair->started_at <= census().taken_at_wall.unix_nanos - led.count();
+void Judge::AddDoubts(JudgedShard* judged) const {
+  const ShardId shard = judged->id;
+  if (IsGivenUp(cluster(), shard)) return;
+  const auto may_be_better = [&](const JudgedCopy& other) {
+    return !HasStartedWithoutFiles(census(), shard, other.id()) &&
+           census().BytesOf(other.id(), shard) > datanode::kBytesWithoutAPointMax;
+  };
+  for (JudgedCopy& copy : judged->copies) {
+    const bool is_omitted = copy.node->listing && copy.node->listing->Find(shard) == nullptr;
+    const model::CopyState state = StateOfCopy(census(), cluster(), shard, copy.id());
+    for (const model::Doubt& doubt : state.doubts) {
+      copy.conditions = copy.conditions.With(ConditionsOf(doubt.cause, is_omitted));
+      copy.is_damaged = copy.is_damaged || doubt.cause >= model::DoubtCause::kUnopened;
+    }
+    if (copy.conditions.Has(kMissing)) copy.conditions.Set(kUnconfirmed, false);
+    if (judged->copies.size() == 1) copy.conditions.Set(kWritesMissed, false);
+    // If all owners are alike, each must be able to stop for the restart that ends the condition.
+    copy.conditions.Set(kUnloaded, HasStartedWithoutFiles(census(), shard, copy.id()) &&
+                                       std::ranges::any_of(judged->copies, may_be_better));
+  }
 }
 
 bool Judge::IsLogLossRepaired(ShardId shard, NodeId node) const {

@@ -35,6 +35,7 @@ struct Evidence {
 struct JudgedCopy {
   const DataNodeReport* node = nullptr;
   Conditions conditions{};  ///< Includes those of the node.
+  bool is_damaged = false;  ///< It lacks points through a lasting fault of its own.
 
   [[nodiscard]] NodeId id() const { return node->node.id; }
   [[nodiscard]] const std::string& address() const { return node->node.tcp_address; }
@@ -53,6 +54,12 @@ struct JudgedShard {
     std::erase_if(copies,
                   [&](const JudgedCopy& copy) { return copy.address() == node.tcp_address; });
   }
+};
+
+/// The copies of one node that are kJoining.
+struct JoiningCopies {
+  LogIndex since{};  ///< The entry that opened the oldest of their doubts.
+  std::vector<ShardId> shards{};
 };
 
 /// Thread-compatible. The constructor visits every data node, so reuse one Judge for a whole
@@ -77,9 +84,8 @@ class Judge {
 
   /// The number of shards that the node lacks until they are refilled.
   [[nodiscard]] std::size_t CountShardsToRefill(NodeId id) const;
-  /// Whether handoff for the shard was dropped, and its replicas were not made or found equal
-  /// since.
-  [[nodiscard]] bool HasDroppedHandoff(ShardId shard) const;
+  /// By node. It is as new as the metadata, so a join counts at once.
+  [[nodiscard]] const std::map<NodeId, JoiningCopies>& Joining() const;
 
  private:
   /// Returns the node's conditions that are marks in the replicated state: kMaintenance, kDraining
@@ -89,19 +95,21 @@ class Judge {
   void AddListings(const model::Shard& shard, JudgedShard* judged) const;
   void AddDisks(JudgedShard* judged) const;
   void AddComparisons(const model::Shard& shard, JudgedShard* judged) const;
-  void AddMissedWrites(JudgedShard* judged) const;
+  void AddQueues(JudgedShard* judged) const;
+  void AddDoubts(JudgedShard* judged) const;
   [[nodiscard]] bool IsLogLossRepaired(ShardId shard, NodeId node) const;
   /// Returns the newest job that made or found the shard's replicas equal, or null.
   [[nodiscard]] const model::ShardJob* LastRepairOf(ShardId shard) const;
 
   const Evidence evidence_;
-  std::vector<Conditions> nodes_;  ///< In the census's order; without kRefilling and kDamaged.
+  std::vector<Conditions> nodes_;  ///< In the census's order; OfNode() adds the rest.
   std::set<std::pair<NodeId, ShardId>> queued_;
   std::set<std::string> claims_;
-  // Computing these two requires a pass over the tasks of all jobs, so they are computed on first
+  // Computing these requires a pass over the tasks of all jobs, so they are computed on first
   // use.
   mutable std::optional<std::map<NodeId, std::size_t>> shards_to_refill_;
   mutable std::optional<std::map<ShardId, const model::ShardJob*>> repairs_;
+  mutable std::optional<std::map<NodeId, JoiningCopies>> joining_;
 };
 
 }  // namespace almanac::server::fitness

@@ -11,7 +11,8 @@ namespace {
 
 void ExcuseClocksIfNoNodeIsLeft(std::vector<ReadinessFacts>& nodes) {
   const auto can_take_clients = [](const ReadinessFacts& node) {
-    return IsFit(node.conditions.Without({Condition::kDamaged}), Purpose::kClients);
+    return IsFit(node.conditions.Without({Condition::kDamaged, Condition::kLagging}),
+                 Purpose::kClients);
   };
   if (std::ranges::any_of(nodes, can_take_clients)) return;
   for (ReadinessFacts& node : nodes) node.conditions.Set(Condition::kWrongClock, false);
@@ -22,7 +23,8 @@ void ExcuseClocksIfNoNodeIsLeft(std::vector<ReadinessFacts>& nodes) {
 void ExcuseDamageIfTooFewAreLeft(std::vector<ReadinessFacts>& nodes) {
   std::set<NodeId> ready;
   for (const ReadinessFacts& node : nodes) {
-    if (IsFit(node.conditions.Without({Condition::kDamaged}), Purpose::kClients))
+    if (IsFit(node.conditions.Without({Condition::kDamaged, Condition::kLagging}),
+              Purpose::kClients))
       ready.insert(node.node);
   }
   const auto is_ready = [&](NodeId id) { return ready.contains(id); };
@@ -32,6 +34,26 @@ void ExcuseDamageIfTooFewAreLeft(std::vector<ReadinessFacts>& nodes) {
       ready.erase(node.node);
     } else {
       node.conditions.Set(Condition::kDamaged, false);
+    }
+  }
+}
+
+/// A job must not overload a busy cluster. So only the node that has lagged longest loses its
+/// clients, and only to an owner that can take them.
+void ExcuseLagOfAllButOne(std::vector<ReadinessFacts>& nodes) {
+  std::set<NodeId> ready;
+  std::vector<ReadinessFacts*> lagging;
+  for (ReadinessFacts& node : nodes) {
+    const bool lags = node.conditions.Has(Condition::kLagging);
+    node.conditions.Set(Condition::kLagging, false);
+    if (!IsFit(node.conditions, Purpose::kClients)) continue;
+    ready.insert(node.node);
+    if (lags) lagging.push_back(&node);
+  }
+  std::ranges::stable_sort(lagging, {}, &ReadinessFacts::lags_since);
+  for (ReadinessFacts* node : lagging) {
+    if (std::ranges::any_of(node->donors, [&](NodeId id) { return ready.contains(id); })) {
+      return node->conditions.Set(Condition::kLagging);
     }
   }
 }
@@ -50,6 +72,8 @@ std::string_view Name(Readiness readiness) {
     case Condition::kRefilling:
     case Condition::kDamaged:
       return "incomplete";
+    case Condition::kLagging:
+      return Name(Condition::kCatchingUp);
     case Condition::kWrongClock:
       return Name(Condition::kWritesFailing);
     default:
@@ -80,6 +104,7 @@ Readiness DecideReadiness(std::vector<ReadinessFacts> nodes, NodeId asked) {
   }
   ExcuseClocksIfNoNodeIsLeft(nodes);
   ExcuseDamageIfTooFewAreLeft(nodes);
+  ExcuseLagOfAllButOne(nodes);
   const auto best = std::ranges::min_element(nodes, {}, [](const ReadinessFacts& node) {
     const Condition bar =
         FindBarringCondition(node.conditions, Purpose::kClients).value_or(kFirstCopyCondition);
@@ -101,6 +126,16 @@ Readiness ReadinessOf(const Judge& judge, NodeId asked) {
     nodes.push_back({node.id, judge.OfNode(node.id), judge.CountShardsToRefill(node.id)});
     if (nodes.back().conditions.Has(Condition::kDamaged)) {
       nodes.back().substitutes = judge.census().shards->damaged.at(node.id);
+    }
+    if (!nodes.back().conditions.Has(Condition::kLagging)) continue;
+    const JoiningCopies& joining = judge.Joining().at(node.id);
+    nodes.back().lags_since = joining.since;
+    for (const ShardId shard : joining.shards) {
+      for (const JudgedCopy& copy : judge.OfShard(shard).copies) {
+        if (IsFit(copy.conditions, Purpose::kReplica) && IsFit(copy.conditions, Purpose::kRead)) {
+          nodes.back().donors.insert(copy.id());
+        }
+      }
     }
   }
   return DecideReadiness(std::move(nodes), asked);

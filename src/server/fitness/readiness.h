@@ -39,6 +39,8 @@ struct ReadinessFacts {
   Conditions conditions{};
   std::size_t lacking = 0;         ///< See Judge::CountShardsToRefill().
   std::set<NodeId> substitutes{};  ///< See ShardTally::damaged.
+  LogIndex lags_since{};           ///< See JoiningCopies.
+  std::set<NodeId> donors{};       ///< The owners with a fit copy of a shard that it is joining.
 };
 
 /// `nodes` are all data nodes of the cluster. `asked` need not be one of them.

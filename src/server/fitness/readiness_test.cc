@@ -74,6 +74,19 @@ TEST(DamagedNode, LosesItsClientsOnlyToAReadyOwnerAndIfHalfOfTheNodesRemain) {
   EXPECT_TRUE(IsFit({Condition::kDamaged}, Purpose::kService));
 }
 
+TEST(LaggingNode, OnlyTheOldestLosesItsClientsAndOnlyToAReadyOwner) {
+  const auto lagging = [](std::uint64_t node, std::uint64_t since, std::uint64_t donor) {
+    return ReadinessFacts{NodeId(node), {Condition::kLagging}, 0,
+                          {},           LogIndex(since),       {NodeId(donor)}};
+  };
+  EXPECT_EQ(ReasonsOf({lagging(1, 9, 3), lagging(2, 8, 3), {NodeId(3)}}), "ok catching-up ok ");
+  EXPECT_EQ(ReasonsOf({lagging(1, 8, 2), lagging(2, 8, 1)}), "catching-up ok ");
+  EXPECT_EQ(ReasonsOf({lagging(1, 8, 2), {NodeId(2), {Condition::kDraining}}, {NodeId(3)}}),
+            "ok draining ok ");
+  EXPECT_EQ(ReasonsOf({lagging(1, 8, 2), {NodeId(2), {Condition::kDamaged}, 0, {NodeId(1)}}}),
+            "ok incomplete ");
+}
+
 TEST(WrongClock, CostsTheClientsOnlyIfAnotherNodeCanTakeThem) {
   const ReadinessFacts wrong{NodeId(1), {Condition::kWrongClock}};
   EXPECT_EQ(ReasonsOf({wrong, {NodeId(2)}}), "writes-failing ok ");

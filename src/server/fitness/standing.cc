@@ -13,6 +13,7 @@
 #include "model/conditions/observations.h"
 #include "model/events/event_history.h"
 #include "model/placement/homes.h"
+#include "server/census/copy_review.h"
 #include "server/census/lost_shards.h"
 
 namespace almanac::server::fitness {
@@ -29,7 +30,7 @@ std::vector<NodeId>& OwnerListFor(Conditions conditions, ShardStanding& standing
   if (IsFit(conditions, purpose)) return standing.replicas;
   if (conditions.Has(kDown)) return standing.down;
   if (conditions.HasAny({kUnreadable, kDisplaced, kMissing})) return standing.missing;
-  if (conditions.Has(kIncomplete)) return standing.incomplete;
+  if (conditions.HasAny({kIncomplete, kPointsLost})) return standing.incomplete;
   return IsBarredOnlyBy(conditions, purpose, kUnindexed) ? standing.unindexed : standing.behind;
 }
 
@@ -120,32 +121,20 @@ void CountStanding(const CensusReport& report, const ShardStanding& standing, Sh
   }
 }
 
-/// A copy is also unreadable for a moment while the node reopens it, so one listing proves nothing.
-void CountDamage(const CensusReport& report, ShardId shard, const ShardStanding& standing,
-                 ShardTally* tally) {
-  if (standing.replicas.empty()) return;
-  for (const NodeId node : standing.unreadable) {
-    const ShardListing& listing = *report.Find(node)->listing;
-    if (listing.unopened.contains(shard) || listing.Find(shard)->stays_unreadable) {
-      tally->damaged[node].insert(standing.replicas.begin(), standing.replicas.end());
-    } else {
-      tally->outdated_listings.insert(node);
-    }
-  }
-}
-
 /// Whether TallyShards() would return the same tally for both reports.
-/// A new tally also makes the verifier update the notes, so it follows a change of missed writes.
+/// A new tally also makes the verifier update the notes, so it follows each change of the review.
 bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
   const auto is_same = [](const DataNodeReport& x, const DataNodeReport& y) {
     return x.node.id == y.node.id && x.listing == y.listing && x.state == y.state &&
            x.is_hung == y.is_hung && x.problem.empty() == y.problem.empty() &&
            x.unowned == y.unowned && x.is_starting == y.is_starting &&
            x.awaits_queues == y.awaits_queues && x.behind == y.behind &&
-           x.missed_writes.size() == y.missed_writes.size() &&
            x.is_in_maintenance == y.is_in_maintenance && x.is_detached == y.is_detached;
   };
-  return a.cluster->public_digest() == b.cluster->public_digest() &&
+  const bool has_same_review = a.review && b.review ? a.review->changes == b.review->changes &&
+                                                          a.review->files == b.review->files
+                                                    : a.review == b.review;
+  return has_same_review && a.cluster->public_digest() == b.cluster->public_digest() &&
          a.cluster->private_state().observations == b.cluster->private_state().observations &&
          a.cluster->private_state().disks == b.cluster->private_state().disks &&
          std::ranges::equal(a.nodes, b.nodes, is_same);
@@ -160,10 +149,12 @@ ShardStanding Classify(const Judge& judge, const model::Shard& shard, std::uint3
   out.is_replicated = judged.copies.size() > 1;
   for (const JudgedCopy& copy : judged.copies) {
     OwnerListFor(copy.conditions, out).push_back(copy.id());
-    const bool is_unopened = copy.conditions.HasAny({kMissing, kWritesMissed, kIncomplete}) &&
-                             copy.node->listing && copy.node->listing->unopened.contains(shard.id);
-    if (is_unopened || copy.conditions.Has(kUnreadable)) out.unreadable.push_back(copy.id());
-    if (copy.conditions.Has(kUnconfirmed)) out.unconfirmed.push_back(copy.id());
+    if (copy.is_damaged) out.damaged.push_back(copy.id());
+    // A copy is also unreadable for a moment while the node reopens it.
+    if (copy.conditions.Has(kUnconfirmed) ||
+        (copy.conditions.Has(kUnreadable) && !copy.is_damaged)) {
+      out.unconfirmed.push_back(copy.id());
+    }
     if (copy.conditions.Has(kDisplaced) && !copy.conditions.Has(kDown) &&
         IsServedWithout(judge, judged, copy)) {
       out.displaced.push_back(copy.id());
@@ -188,7 +179,9 @@ ShardTally TallyShards(const CensusReport& report) {
                          const model::Shard& shard) {
     ShardStanding standing = Classify(judge, shard, policy.replica_n);
     CountStanding(report, standing, &tally);
-    CountDamage(report, shard.id, standing, &tally);
+    for (const NodeId node : standing.damaged) {
+      for (const NodeId replica : standing.replicas) tally.damaged[node].insert(replica);
+    }
     if (standing.health == ShardHealth::kHealthy && standing.conflicts == 0 &&
         standing.problem.empty()) {
       return;

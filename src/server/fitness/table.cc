@@ -14,6 +14,7 @@ using enum Purpose;
 
 constexpr std::string_view kWaitBriefly = "wait a few seconds";
 constexpr std::string_view kFollowStatus = "follow the advice of `status`";
+constexpr std::string_view kWaitForJob = "wait until its job has caught up";
 constexpr std::string_view kRunHeal = "run `heal`";
 constexpr std::string_view kRunRepair = "run `influxd-ctl entropy repair SHARD`";
 
@@ -40,6 +41,8 @@ constexpr auto kRows = std::to_array<Row>({
     {kWrongClock, "wrong-clock", "has a clock that is off by an hour or more", "correct its clock",
      {kClients}},
     {kDamaged, "damaged", "cannot read a shard that another owner has", kFollowStatus,
+     {kClients}},
+    {kLagging, "lagging", "has a new copy that lacks the newest points", kWaitForJob,
      {kClients}},
     {kJustDown, "just-down", "may only be restarting", "start it",
      {kGiveUp}},
@@ -80,10 +83,14 @@ constexpr auto kRows = std::to_array<Row>({
     {kOtherDisk, "other-disk", "runs on a new or old disk, and no owner has the earlier points",
      kFollowStatus,
      {}},
+    {kPointsLost, "points-lost", "has lost the earlier points of its copy", kRunHeal,
+     {kReplica, kStandIn, kRead}},
     {kIncomplete, "incomplete", "lacks points", kRunHeal,
      {kReplica, kStandIn}},
     {kBehind, "behind", "lacks the newest points", "wait until they have arrived",
      {kReplica, kStandIn, kRead}},
+    {kJoining, "joining", "has a new copy that lacks the newest points", kWaitForJob,
+     {kStandIn, kRead}},
     {kUnindexed, "unindexed", "has an index that lacks series", kRunHeal,
      {kReplica, kStandIn, kHeir}},
     {kQueued, "queued", "has not received its queued points", "wait until they have arrived",
@@ -94,6 +101,8 @@ constexpr auto kRows = std::to_array<Row>({
     {kWritesMissed, "writes-missed", "may lack writes that it has missed or lost", kRunRepair,
      {kStandIn}},
     {kLogLost, "log-lost", "may lack writes that it had not flushed", kRunRepair,
+     {kStandIn}},
+    {kUnloaded, "unloaded", "may have opened its copy without its files", "restart it",
      {kStandIn}},
     {kUnconfirmed, "unconfirmed", "has an unconfirmed copy", kWaitBriefly,
      {kStandIn}},
@@ -112,7 +121,7 @@ constexpr auto kVariants = std::to_array<Variant>({
     {kRefillSource, kSource, {}, {kOtherDisk}},
     {kAutoRefillSource, kSource, {}, {kOtherDisk, kIncomplete, kIncomparable}},
     {kMarker, kDestination, {kMaintenance, kDraining}, {}},
-    {kService, kClients, {kMaintenance, kDraining, kWrongClock, kDamaged}, {}},
+    {kService, kClients, {kMaintenance, kDraining, kWrongClock, kDamaged, kLagging}, {}},
     {kOwnStop, kStop, {kQueuesUnknown, kQueuesHidden}, {}},
     {kAutoHeal, kGiveUp, {kJustDown}, {}},
 });

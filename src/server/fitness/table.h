@@ -47,7 +47,7 @@ enum class Purpose : std::uint8_t {
 
 /// The conditions of a node come first, and also hold for each of its copies. A condition *bars* a
 /// purpose if it makes the node or copy unfit for it. Those that bar kClients are ordered by the
-/// harm to clients, the worst first. The last two apply only if other nodes can take the clients.
+/// harm to clients, the worst first. The last three apply only if other nodes can take the clients.
 enum class Condition : std::uint8_t {
   kDown,
   kDetached,
@@ -60,6 +60,7 @@ enum class Condition : std::uint8_t {
   kDraining,
   kWrongClock,
   kDamaged,
+  kLagging,
   kJustDown,
   kUnresolved,
   kRefused,
@@ -76,13 +77,16 @@ enum class Condition : std::uint8_t {
   kOldDisk,
   kMissing,
   kOtherDisk,
+  kPointsLost,
   kIncomplete,
   kBehind,
+  kJoining,
   kUnindexed,
   kQueued,
   kHandoffDropped,
   kWritesMissed,
   kLogLost,
+  kUnloaded,
   kUnconfirmed,
   kIncomparable,
   kClaimed,
@@ -127,9 +131,9 @@ using Conditions = EnumSet<Condition>;
 /// While a node has one of these, it is unknown what its disk holds. The leader clears these
 /// conditions without an operator's help.
 inline constexpr Conditions kDiskContentsUnknown = {Condition::kStarting, Condition::kDiskUnknown};
-/// Only a repair or a comparison shows whether a copy with one of these lacks points.
-inline constexpr Conditions kMayLackPoints = {Condition::kHandoffDropped, Condition::kWritesMissed,
-                                              Condition::kLogLost};
+/// A copy with one of these may lack points, until a repair or a comparison shows otherwise.
+inline constexpr Conditions kMayLackPoints = {Condition::kPointsLost, Condition::kHandoffDropped,
+                                              Condition::kWritesMissed, Condition::kLogLost};
 
 struct Row {
   Condition condition;

@@ -10,10 +10,12 @@
 #include <string_view>
 #include <utility>
 
+#include <set>
 #include "base/text/quantities.h"
 #include "model/conditions/disks.h"
 #include "model/conditions/observations.h"
 #include "server/census/catch_up_watch.h"
+#include "server/census/copy_review.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/readiness.h"
 #include "server/health/capacity_reason.h"
@@ -186,9 +188,11 @@ void AddLostLog(const fitness::Judge& judge, const DataNodeReport& node, NodeRea
 /// Reports a node that stores writes again, until the copies for which it failed are compared or
 /// repaired.
 void AddMissedWrites(const fitness::Judge& judge, const DataNodeReport& node, NodeReasonList* out) {
-  if (node.is_hung || node.write_fault() != nullptr) return;
+  if (node.is_hung || node.write_fault() != nullptr || !judge.census().review) return;
   std::vector<ShardId> shards;
-  for (const auto& [shard, missed_at] : node.missed_writes) {
+  for (const model::CopyState& state : judge.census().review->doubted) {
+    if (state.node != node.node.id) continue;
+    const ShardId shard = state.shard;
     // A finding has a reason of its own.
     const model::ShardVerdict* verdict =
         model::ObservationsOf(judge.cluster()).verdicts.Find(shard);
@@ -196,11 +200,12 @@ void AddMissedWrites(const fitness::Judge& judge, const DataNodeReport& node, No
     const fitness::JudgedShard judged = judge.OfShard(shard);
     const fitness::JudgedCopy* copy = judged.Find(node.node.id);
     if (judged.is_written && copy != nullptr && copy->conditions.Has(kWritesMissed) &&
-        !copy->conditions.Has(kMissing)) {
+        !copy->conditions.HasAny({kMissing, kPointsLost})) {
       shards.push_back(shard);
     }
   }
   if (shards.empty()) return;
+  std::ranges::sort(shards);
   out->Add(node.node.id,
            {.code = "data-node-writes-missed",
             .text = DataNodeName(node) + " has missed or lost writes, and may lack points of " +
@@ -320,20 +325,14 @@ void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList
 }
 
 void AddDroppedHandoff(const fitness::Judge& judge, std::vector<HealthReason>* out) {
-  const CensusReport& census = judge.census();
-  std::vector<ShardId> shards;
-  shards.reserve(census.dropped_handoff.size());
-  for (const auto& [shard, seen] : census.dropped_handoff) shards.push_back(shard);
-  // Add the drops that earlier leaders have recorded.
-  model::ObservationsOf(judge.cluster())
-      .notes.ForEach([&](ShardId id, const model::ShardNote& note) {
-        if (note.has_dropped_handoff && !census.dropped_handoff.contains(id) &&
-            judge.HasDroppedHandoff(id)) {
-          shards.push_back(id);
-        }
-      });
-  if (shards.empty()) return;
-  std::ranges::sort(shards);
+  if (!judge.census().review) return;
+  std::set<ShardId> dropped;
+  for (const model::CopyState& state : judge.census().review->doubted) {
+    if (FindDoubt(state, model::DoubtCause::kDroppedHandoff) != nullptr)
+      dropped.insert(state.shard);
+  }
+  if (dropped.empty()) return;
+  const std::vector<ShardId> shards(dropped.begin(), dropped.end());
   out->push_back({.code = "handoff-dropped",
                   .text = "a full or overloaded handoff queue has dropped writes to " +
                           NameShards(shards) + ", so a replica may lack points",

@@ -20,6 +20,7 @@
 #include "model/lookups.h"
 #include "model/placement/homes.h"
 #include "server/census/census_report.h"
+#include "server/health/copy_notes.h"
 #include "server/placement/plan_notes.h"
 
 namespace almanac::server {
@@ -233,6 +234,7 @@ std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
                    "if they are right, restart one data node, which ends its long back-off"});
   }
   AddLongDeletes(facts, &notes);
+  AddCopyNotes(facts, &notes);
   AddDelayedDeletions(facts, &notes);
   AddUploads(*facts.cluster, &notes);
   AddSplitDatabases(facts, &notes);

@@ -34,7 +34,7 @@ QuerierState QuerierStateOf(fitness::Conditions conditions, bool resamples) {
 bool ReadsAllPoints(const fitness::JudgedShard& shard, NodeId reader) {
   const auto is_complete = [](const fitness::JudgedCopy& copy) {
     return IsFit(copy.conditions, fitness::Purpose::kReplica) &&
-           !copy.conditions.Has(fitness::Condition::kOtherDisk);
+           !copy.conditions.HasAny({fitness::Condition::kOtherDisk, fitness::Condition::kJoining});
   };
   if (const fitness::JudgedCopy* own = shard.Find(reader)) return is_complete(*own);
   return std::ranges::any_of(shard.copies, is_complete) &&
@@ -136,7 +136,8 @@ QuerierFacts GatherQuerierFacts(const fitness::Judge& judge) {
         may_run && LacksSources(judge, facts.queries, *former),
         Duration(judge.census().TimeOn(id, judge.now()).unix_nanos - judge.now().unix_nanos),
         may_run && HasExpiringSources(cluster, facts.queries, *former, judge.now()),
-        node.clock_error > Duration()};
+        node.clock_error > Duration(),
+        conditions.Has(fitness::Condition::kDamaged)};
   }
   if (lease != nullptr && model::WasRemoved(cluster.public_state(), lease->owner)) {
     facts.nodes[lease->owner] = {.state = QuerierState::kDown,

@@ -11,6 +11,7 @@
 #include "model/apply/apply.h"
 #include "model/apply/retention_rules.h"
 #include "model/jobs/shard_jobs.h"
+#include "server/census/copy_review.h"
 #include "server/fitness/claims.h"
 
 namespace almanac::server {
@@ -65,6 +66,13 @@ class DataStopTest : public ::testing::Test {
   [[nodiscard]] fitness::Judge Judged() const {
     return fitness::Judge(fitness::Evidence{census_, *census_.cluster, WallTime(), now_});
   }
+  void Doubt(model::DoubtCause cause) {
+    Commit(model::NoteCopies{{{.shard = ShardId(1), .node = Peer().node.id, .opened = {{cause}}}}});
+  }
+  void Review() {
+    census_.review = std::make_shared<const CopyReview>(
+        ReviewCopies(census_.review ? *census_.review : CopyReview(), census_));
+  }
   void Mark(const DataNodeReport& node) {
     Commit(model::SetMaintenance{node.node.id, model::kHour});
   }
@@ -102,8 +110,8 @@ TEST_F(DataStopTest, EveryFaultOfTheOtherOwnerIsAnObstacleThatForceDoesNotCover)
          Queue(&Third(), Peer());
          Third().state = DataNodeState::kDown;
        }},
-      {"may lack writes", [&] { census_.dropped_handoff[ShardId(1)] = WallTime(); }},
-      {"may lack writes", [&] { Peer().missed_writes[ShardId(1)] = WallTime(); }},
+      {"may lack writes", [&] { Doubt(model::DoubtCause::kDroppedHandoff); }},
+      {"may lack writes", [&] { Doubt(model::DoubtCause::kMissedWrites); }},
       {"runs on a new or old disk",
        [&] {
          Commit(model::NoteShards{{{.shard = ShardId(1), .bytes = 1000}}});
@@ -138,19 +146,19 @@ TEST_F(DataStopTest, HiddenQueuesAreRefusedAtOnceWithTheSetting) {
 }
 
 TEST_F(DataStopTest, DroppedHandoffKeepsOnlyTheOtherOwnersFromStopping) {
-  census_.dropped_handoff[ShardId(1)] = WallTime();
-  census_.dropped_for[ShardId(1)] = {Peer().node.id};
+  Doubt(model::DoubtCause::kDroppedHandoff);
   EXPECT_THAT(Check(Self()).at(0).text, HasSubstr("run `influxd-ctl entropy repair 1`"));
   EXPECT_EQ(CodesOf(Check(Peer())), Codes{});
 }
 
 TEST_F(DataStopTest, ADropThatAnEarlierLeaderNotedNeedsARepairUnderThisOne) {
   Commit(model::NoteShards{{{.shard = ShardId(1), .has_dropped_handoff = true}}});
-  census_.taken_at_wall = WallTime{100};
   Repair(99);
+  Review();
   EXPECT_EQ(CodesOf(Check(Self())), Codes{"last-replica"});
   EXPECT_EQ(CodesOf(Check(Peer())), Codes{"last-replica"});
   Repair(101);
+  Review();
   EXPECT_EQ(CodesOf(Check(Self())), Codes{});
 }
 

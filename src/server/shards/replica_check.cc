@@ -88,8 +88,10 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
       .since = check.listed_at,
       .reads_whole = check.is_at_rest,
       .verified = check.verified};
-  model::ShardVerdict verdict{
-      .shard = check.shard.id, .listings = check.listings, .disks_as_of = check.disks_as_of};
+  model::ShardVerdict verdict{.shard = check.shard.id,
+                              .listings = check.listings,
+                              .disks_as_of = check.disks_as_of,
+                              .doubts_as_of = check.doubts_as_of};
   std::map<NodeId, std::uint64_t> missing;
   EqualCopies equal;
   const std::size_t count = check.owners.size();

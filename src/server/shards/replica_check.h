@@ -37,8 +37,7 @@ struct CheckedOwner {
   std::optional<std::uint64_t> file_bytes{};
   Instant counted_at{};
   std::optional<Instant> restarted_at{};
-  std::optional<std::uint64_t> stored_points{};  ///< Since the node opened the copy.
-  /// It may lack writes that it failed to store, and has recovered so that it can be compared.
+  /// It has a doubt that a comparison can close, and no fault prevents its flush.
   bool has_missed_writes = false;
 };
 
@@ -49,6 +48,7 @@ struct ReplicaCheck {
   Instant listed_at = Instant::max();  ///< The oldest of those listings.
   std::int64_t compared_at = 0;        ///< The time of its last verdict; 0 without one.
   LogIndex disks_as_of{};              ///< The disks for which the check was planned.
+  LogIndex doubts_as_of{};             ///< The doubts that a clean result closes.
   bool is_at_rest = false;
   CheckUrgency urgency = CheckUrgency::kResting;
   Instant due_since{};

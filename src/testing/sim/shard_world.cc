@@ -9,6 +9,7 @@
 
 #include "model/apply/apply.h"
 #include "model/lookups.h"
+#include "server/census/copy_review.h"
 #include "server/fitness/standing.h"
 #include "testing/sim/fiber_scheduler.h"
 
@@ -237,6 +238,7 @@ void ShardWorld::Crash(NodeId id, Duration downtime) {
 void ShardWorld::ChangeLeader() {
   if (!leaders_.empty()) leaders_.back()->Depose();
   activity_ = {};
+  review_ = nullptr;
   counted_at_ = Instant::min();
   leaders_.push_back(std::make_unique<Leader>(*this));
 }
@@ -282,6 +284,9 @@ std::shared_ptr<const server::CensusReport> ShardWorld::RefreshActivity(Instant 
     }
   }
   activity_.Fill(&report);
+  report.taken_at_wall = wall_now();
+  review_ = report.review = std::make_shared<const server::CopyReview>(
+      ReviewCopies(review_ ? *review_ : server::CopyReview(), report));
   report.shards = std::make_shared<server::ShardTally>(server::fitness::TallyShards(report));
   census_ = std::make_shared<const server::CensusReport>(std::move(report));
   return census_;

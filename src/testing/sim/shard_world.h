@@ -172,6 +172,7 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   bool runs_verifier_ = false;
   std::shared_ptr<const server::CensusReport> census_;  ///< The last one; may be null.
   server::ActivityWatch activity_;
+  std::shared_ptr<const server::CopyReview> review_;
   std::map<NodeId, server::PresenceTracker> trackers_;
   Instant counted_at_ = Instant::min();
   std::vector<std::unique_ptr<Leader>> leaders_;

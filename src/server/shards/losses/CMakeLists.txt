@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-almanac_library(server_losses SOURCES file_notes.cc refill_plan.cc return_watch.cc
+almanac_library(server_losses SOURCES refill_plan.cc return_watch.cc unseen_copies.cc
   DEPS almanac_server_census almanac_server_shards)
 almanac_test(losses_test PROGRAM shard_tests
-  SOURCES file_notes_test.cc losses_test.cc DEPS almanac_server_losses almanac_sim_shards LABELS sim)
+  SOURCES losses_test.cc DEPS almanac_server_losses almanac_sim_shards LABELS sim)

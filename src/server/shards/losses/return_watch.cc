@@ -6,11 +6,13 @@
 #include <mutex>
 #include <utility>
 
+#include <vector>
 #include "base/log.h"
 #include "datanode/marker.h"
 #include "server/census/census.h"
-#include "server/shards/losses/file_notes.h"
+#include "server/census/copy_review.h"
 #include "server/shards/losses/refill_plan.h"
+#include "server/shards/losses/unseen_copies.h"
 
 namespace almanac::server {
 namespace {
@@ -19,6 +21,15 @@ namespace {
 constexpr std::chrono::seconds kReturnRetryPause{5};
 
 }  // namespace
+
+DiskCalls DiskCalls::Through(const datanode::Client& client) {
+  return {std::bind_front(datanode::CreateMarker, client),
+          std::bind_front(datanode::MeasureMarkerFiles, client),
+          [client](const std::string& address, ShardId marker) {
+            return client.EnsureRemoved(address, marker);
+          },
+          std::bind_front(&datanode::Client::CreateShard, client)};
+}
 
 void ReturnWatch::Tick() {
   if (is_reviewing_ || !env_.store.leading_term() ||
@@ -51,12 +62,13 @@ void ReturnWatch::Review() {
   // and queries miss points until then.
   if (has_changed) static_cast<void>(env_.census.Refresh());
   Refill();
-  for (const DataNodeReport& node : report->nodes) NoteFiles(node);
+  ReadStatistics();
+  for (const DataNodeReport& node : report->nodes) ProbeUnseenCopies(*report, node);
 }
 
 datanode::Observed<datanode::NodeStatistics> ReturnWatch::StatisticsOf(const DataNodeReport& node,
                                                                        Instant since) {
-  return env_.nodes.Read(node.node.tcp_address, since, env_.client.stop())
+  return env_.nodes.Read(node.node.tcp_address, since, env_.stop)
       .value_or(datanode::Observed<datanode::NodeStatistics>{
           std::make_shared<const datanode::NodeStatistics>()});
 }
@@ -64,7 +76,8 @@ datanode::Observed<datanode::NodeStatistics> ReturnWatch::StatisticsOf(const Dat
 ReturnWatch::Process& ReturnWatch::ProcessOf(const DataNodeReport& node) {
   Process& process = processes_[node.node.id];
   if (process.address != node.node.tcp_address || process.incarnation != node.incarnation) {
-    process = {node.node.tcp_address, node.incarnation};
+    process = {node.node.tcp_address, node.incarnation,
+               env_.store.cluster()->public_state().max_shard_id};
   }
   return process;
 }
@@ -74,12 +87,12 @@ ReturnWatch::Process& ReturnWatch::ProcessOf(const DataNodeReport& node) {
 bool ReturnWatch::NeedsNewMarker(const DataNodeReport& node, Process& process) {
   if (process.is_marked) return false;
   if (node.presence.returned_at) return true;
-  if (env_.client.clock().Now() < process.next_read) return false;
+  if (env_.clock.Now() < process.next_read) return false;
   const auto statistics = StatisticsOf(node).value;
   const datanode::ShardCounters* marker =
       statistics->Find(datanode::MarkerOf(node.listing->disk.recorded));
   if (!statistics->is_listed()) {
-    process.next_read = env_.client.clock().Now() + kActivityInterval;
+    process.next_read = env_.clock.Now() + kActivityInterval;
     DiskFinding found = node.listing->disk;
     return Examine(node, process, &found) && found.kind != model::DiskKind::kSame;
   }
@@ -101,38 +114,69 @@ Status ReturnWatch::Examine(const DataNodeReport& node, const Process& process,
   const auto marker = std::ranges::find(node.listing->markers, datanode::MarkerOf(found->recorded),
                                         &ListedCopy::shard);
   if (marker == node.listing->markers.end() || !marker->has_points()) return {};
-  return datanode::MeasureMarkerFiles(env_.client, node.node.tcp_address, found->recorded)
+  return env_.calls.measure_marker(node.node.tcp_address, found->recorded)
       .map([&](std::uint64_t file_bytes) {
         if (marker->bytes == file_bytes) found->kind = DiskKind::kLostLog;
       });
 }
 
-void ReturnWatch::NoteFiles(const DataNodeReport& node) {
-  const auto cluster = env_.store.cluster();
-  const model::NodeDisk* disk = model::DisksOf(*cluster).Find(node.node.id);
+void ReturnWatch::ReadStatistics() {
+  const auto report = env_.census.report();
+  if (!report->review) return;
+  // Only the other owners' statistics can tell a delete from a loss, so all nodes are read again.
+  Instant since = report->leads_since;
+  std::vector<const DataNodeReport*> nodes;
+  for (const auto& [id, files] : report->review->files) {
+    const DataNodeReport& node = *report->Find(id);
+    Process& process = ProcessOf(node);
+    if (!files.unloaded.empty() && node.reading.value && !process.unloaded_at) {
+      process.unloaded_at = env_.clock.Now();
+      log::Warn(
+          "A data node has opened copies without their files; see `influxd-ctl status`",
+          {{"addr", node.node.tcp_address},
+           {"shards", NameShards(std::vector(files.unloaded.begin(), files.unloaded.end()))}});
+    }
+    since = std::max(since, process.unloaded_at.value_or(since));
+    if (process.has_shown_marker && node.is_listed() && env_.clock.Now() >= process.next_read) {
+      nodes.push_back(&node);
+    }
+  }
+  bool has_news = false;
+  for (const DataNodeReport* node : nodes) {
+    const Instant began = env_.clock.Now();
+    auto read = StatisticsOf(*node, std::max(since, node->presence.returned_at.value_or(since)));
+    if (const Instant listed_at = node->listing->asked_at;
+        env_.census.watches_activity() && read.value->is_listed() && read.asked_at < listed_at &&
+        MayHaveNewFiles(report->review->files.at(node->node.id), *node->listing, *read.value) &&
+        env_.nodes.PauseBefore(datanode::NodeObserver::Report::kStatistics, node->node.tcp_address,
+                               listed_at) == Duration::zero()) {
+      read = StatisticsOf(*node, listed_at);
+    }
+    if (!read.value->is_listed()) ProcessOf(*node).next_read = env_.clock.Now() + kActivityInterval;
+    has_news = has_news || (read.value->is_listed() && read.asked_at >= began);
+  }
+  if (has_news) env_.census.Publish();
+}
+
+void ReturnWatch::ProbeUnseenCopies(const CensusReport& report, const DataNodeReport& node) {
   Process& process = ProcessOf(node);
-  if (cluster->feature_level() < model::NoteFiles::kLevel || disk == nullptr ||
-      !process.has_shown_marker || !node.is_listed() ||
-      env_.client.clock().Now() < process.next_read) {
+  const NodeId id = node.node.id;
+  if (report.cluster->feature_level() < model::NoteCopies::kLevel || !process.has_shown_marker ||
+      process.unprobed == ShardId() || !node.is_listed() || !node.reading.value ||
+      !HasUnstoredWrites(*node.reading.value) ||
+      node.uploaded_at > env_.clock.Now() - kReturnRetryPause) {
     return;
   }
-  auto read = StatisticsOf(node);
-  if (const Instant listed_at = node.listing->asked_at;
-      env_.census.watches_activity() && read.value->is_listed() && read.asked_at < listed_at &&
-      MayHaveNewFiles(*disk, *node.listing, *read.value) &&
-      env_.nodes.PauseBefore(datanode::NodeObserver::Report::kStatistics, node.node.tcp_address,
-                             listed_at) == Duration::zero()) {
-    read = StatisticsOf(node, listed_at);
+  // A write has created each copy that fails to open. With that baseline, it counts as missing.
+  model::NoteCopies held;
+  for (const datanode::ShardPath& shard : FindUnseenCopies(report, id, process.unprobed)) {
+    const Status created = env_.calls.create_shard(node.node.tcp_address, shard);
+    if (created) continue;
+    if (created.error().code != ErrorCode::kInvalid) break;
+    held.changes.push_back(
+        {shard.id, id, StateOfCopy(report, *report.cluster, shard.id, id).reset_in, 1});
   }
-  if (!read.value->is_listed()) process.next_read = env_.client.clock().Now() + kActivityInterval;
-  if (read.incarnation != node.incarnation || read.asked_at == process.noted_at) return;
-  const std::optional<model::NoteFiles> notes = PlanFileNotes(*disk, *read.value);
-  if (notes && !env_.store.Execute(*notes)) return;
-  process.noted_at = read.asked_at;
-  if (notes && notes->unloaded.size() > disk->unloaded.size()) {
-    log::Warn("A data node has opened copies without their files; restart it",
-              {{"addr", node.node.tcp_address}, {"shards", NameShards(notes->unloaded)}});
-  }
+  if (held.changes.empty() || env_.store.Execute(held)) process.unprobed = {};
 }
 
 Status ReturnWatch::RenewMarker(NodeId id) {
@@ -163,7 +207,7 @@ bool ReturnWatch::IdentifyAndMarkDisk(const DataNodeReport& node) {
   DiskFinding found = node.listing->disk;
   if (found.recorded != RecordedEpoch(*env_.store.cluster(), node.node.id)) return false;
   Process& process = ProcessOf(node);
-  const Instant now = env_.client.clock().Now();
+  const Instant now = env_.clock.Now();
   const bool shows_marker = found.recorded != 0 && found.shown == found.recorded;
   process.has_shown_marker = process.has_shown_marker || shows_marker;
   // A node that creates or deletes a shard during an upload stops all its writes.
@@ -172,7 +216,7 @@ bool ReturnWatch::IdentifyAndMarkDisk(const DataNodeReport& node) {
   if (shows_marker && found.kind == DiskKind::kSame && !NeedsNewMarker(node, process)) {
     for (const ListedCopy& marker : node.listing->markers) {
       if (marker.shard == datanode::MarkerOf(found.recorded)) continue;
-      if (!env_.client.EnsureRemoved(address, marker.shard)) break;
+      if (!env_.calls.remove(address, marker.shard)) break;
     }
     return false;
   }
@@ -197,8 +241,7 @@ Status ReturnWatch::Mark(const DataNodeReport& node, const DiskFinding& found, P
   }
   // A leader of an earlier level takes any marker with a size for one that has its log.
   const bool has_file = env_.store.cluster()->feature_level() >= model::NoteFiles::kLevel;
-  const Status created =
-      datanode::CreateMarker(env_.client, node.node.tcp_address, process.epoch, has_file);
+  const Status created = env_.calls.create_marker(node.node.tcp_address, process.epoch, has_file);
   if (!created) return created;
   if (env_.census.AbsenceSince(node) >= Certainty::kSuspected) {
     return Fail(ErrorCode::kUnavailable, "it has restarted meanwhile");
@@ -212,7 +255,7 @@ Status ReturnWatch::Mark(const DataNodeReport& node, const DiskFinding& found, P
 }
 
 void ReturnWatch::Refill() {
-  const Clock& clock = env_.client.clock();
+  const Clock& clock = env_.clock;
   if (clock.Now() < next_refill_) return;
   const auto report = env_.census.report();
   const model::SettleCopies plan =

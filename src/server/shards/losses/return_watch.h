@@ -13,6 +13,9 @@
 #include <optional>
 #include <string>
 
+#include <cstdint>
+#include <functional>
+#include <stop_token>
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
 #include "base/random.h"
@@ -24,13 +27,25 @@ namespace almanac::server {
 
 class Census;
 
+/// The calls that mark and probe a disk. Each takes a node's TCP address, and blocks.
+struct DiskCalls {
+  std::function<Status(const std::string&, std::uint64_t epoch, bool has_file)> create_marker;
+  std::function<Result<std::uint64_t>(const std::string&, std::uint64_t epoch)> measure_marker;
+  std::function<Status(const std::string&, ShardId)> remove;
+  std::function<Status(const std::string&, const datanode::ShardPath&)> create_shard;
+
+  [[nodiscard]] static DiskCalls Through(const datanode::Client& client);
+};
+
 /// The referenced objects must outlive the watch.
 struct ReturnWatchEnvironment {
   JobStore& store;
   Census& census;
   datanode::NodeObserver& nodes;
-  datanode::Client client;
+  DiskCalls calls;
+  const Clock& clock;
   Random& random;
+  std::stop_token stop{};
 };
 
 /// Thread-safe.
@@ -58,13 +73,16 @@ class ReturnWatch {
   struct Process {
     std::string address;
     datanode::Incarnation incarnation;
+    /// The newest shard when this server first saw the process; 0 once its copies were probed.
+    ShardId unprobed{};
     bool has_shown_marker = false;
     bool is_marked = false;  ///< A new marker was created since this process started.
     /// The epoch of the last attempt to mark the disk, so that a retry creates the same marker.
     std::uint64_t epoch = 0;
     Instant next_attempt = Instant::min();
     Instant next_read = Instant::min();  ///< After a failed read of the statistics.
-    Instant noted_at = Instant::min();   ///< Of the statistics that NoteFiles() has used last.
+    /// When this server found that the process has started without the files of a copy.
+    std::optional<Instant> unloaded_at{};
   };
 
   void Review();
@@ -75,7 +93,10 @@ class ReturnWatch {
   /// Corrects `found`, which the listing alone has given.
   [[nodiscard]] Status Examine(const DataNodeReport& node, const Process& process,
                                DiskFinding* found);
-  void NoteFiles(const DataNodeReport& node);
+  /// Gets the statistics that the review of the copies needs, even if the periodic reads are off.
+  void ReadStatistics();
+  /// See unseen_copies.h. It acts once for each process, and only after failed writes.
+  void ProbeUnseenCopies(const CensusReport& report, const DataNodeReport& node);
   /// Returns whether it has recorded a change of the node's disk.
   [[nodiscard]] bool IdentifyAndMarkDisk(const DataNodeReport& node);
   [[nodiscard]] Status Mark(const DataNodeReport& node, const DiskFinding& found, Process& process);

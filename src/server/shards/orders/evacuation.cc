@@ -14,6 +14,7 @@
 #include "model/lookups.h"
 #include "model/placement/placement.h"
 #include "server/census/census.h"
+#include "server/census/copy_review.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/claims.h"
 #include "server/shards/orders/holdings.h"
@@ -69,7 +70,7 @@ Status CheckListsItsPoints(const CensusReport& report, const model::Node& node,
   if (seen == nullptr || !seen->listing) return {};
   std::vector<ShardId> unlisted = holdings.unknown;
   std::erase_if(unlisted, [&](ShardId id) {
-    return !std::ranges::binary_search(seen->listing->lost, id) || IsGivenUp(*report.cluster, id);
+    return !HasGoneUnlisted(StateOfCopy(report, *report.cluster, id, node.id));
   });
   if (unlisted.empty()) return {};
   return Fail(ErrorCode::kPrecondition,

@@ -11,6 +11,7 @@
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "server/census/activity.h"
+#include "server/census/copy_review.h"
 #include "server/census/disk_identity.h"
 #include "server/census/lost_shards.h"
 
@@ -29,21 +30,22 @@ constexpr int kTicksUntilFlushed = 61;
 constexpr int kTicksUntilQuiet = 7;
 constexpr unsigned kDoublingsMax = 16;
 
-CheckedOwner OwnerOf(const DataNodeReport& node, ShardId shard) {
+CheckedOwner OwnerOf(const DataNodeReport& node, const model::CopyState& state) {
+  const ShardId shard = state.shard;
   CheckedOwner owner{.id = node.node.id, .address = node.node.tcp_address};
   const ListedCopy* copy = node.listing->Find(shard);
   if (copy != nullptr && !copy->has_error) owner.bytes = copy->bytes;
   owner.is_cold = copy == nullptr || !copy->is_hot;
   owner.returned_at = node.presence.returned_at;
+  owner.has_missed_writes = AwaitsComparison(state);
   if (!node.activity || !node.activity_problem.empty()) return owner;
   const auto& shards = node.activity->statistics.shards;
   const auto counters = shards.find(shard);
   owner.cache_bytes = counters == shards.end() ? 0 : counters->second.cache_bytes;
   owner.file_bytes = counters == shards.end() ? 0 : counters->second.file_bytes;
   // A copy whose write-ahead log has failed cannot be flushed until its node restarts.
-  owner.has_missed_writes = node.missed_writes.contains(shard) && node.write_fault() == nullptr &&
+  owner.has_missed_writes = owner.has_missed_writes && node.write_fault() == nullptr &&
                             (counters == shards.end() || counters->second.log_errors == 0);
-  owner.stored_points = counters == shards.end() ? 0 : counters->second.points;
   owner.counted_at = node.activity->asked_at;
   owner.restarted_at = node.activity->restarted_at;
   return owner;
@@ -83,9 +85,11 @@ bool MayHaveNewIndex(const CensusReport& report, const model::Shard& shard,
   });
 }
 
-bool HasDroppedHandoff(const model::Cluster& cluster, const CensusReport& report, ShardId shard) {
-  const model::ShardNote* note = model::ObservationsOf(cluster).notes.Find(shard);
-  return report.dropped_handoff.contains(shard) || (note != nullptr && note->has_dropped_handoff);
+/// A flush could overwrite the files of such a copy, so it cannot be compared.
+bool HasOwnerWithoutFiles(const CensusReport& report, const model::Shard& shard) {
+  return std::ranges::any_of(shard.owners.list(), [&](const model::ShardOwner& owner) {
+    return HasStartedWithoutFiles(report, shard.id, owner.node_id);
+  });
 }
 
 bool HasSilentOwner(const model::Cluster& cluster, const CensusReport& report, ShardId id) {
@@ -105,7 +109,10 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
     for (const model::Shard& shard : group.shards) {
       const std::optional<std::uint64_t> listings = report.HashOfListings(shard);
       const model::ShardVerdict* verdict = verdicts.Find(shard.id);
-      if (!listings || busy.contains(shard.id) || HasDisplacedOwner(report, shard)) continue;
+      if (!listings || busy.contains(shard.id) || HasDisplacedOwner(report, shard) ||
+          HasOwnerWithoutFiles(report, shard)) {
+        continue;
+      }
       // Skip a shard unchanged since its verdict, unless that comparison failed: it may work now.
       if (verdict != nullptr && verdict->listings == *listings && verdict->problem.empty() &&
           !MayHaveNewIndex(report, shard, *verdict)) {
@@ -118,7 +125,8 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
         if (node == nullptr || std::ranges::count(check.owners, owner.node_id, &CheckedOwner::id)) {
           continue;
         }
-        check.owners.push_back(OwnerOf(*node, shard.id));
+        check.owners.push_back(
+            OwnerOf(*node, StateOfCopy(report, cluster, shard.id, owner.node_id)));
         check.owners.back().has_queue = queued.contains({shard.id, owner.node_id});
         check.listed_at = std::min(check.listed_at, node->listing->asked_at);
       }
@@ -127,11 +135,16 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
         check.verified = verdict->copies;
       }
       check.disks_as_of = model::DisksAsOf(cluster);
+      check.doubts_as_of = model::DoubtsAsOf(cluster, shard.id);
       check.may_check_index = cluster.feature_level() >= model::FeatureLevel::kDiskEpochs;
       check.has_lost_log = std::ranges::any_of(check.owners, [&](const CheckedOwner& owner) {
         return HasLostLogSince(cluster, owner.id, shard.id, verdict);
       });
-      if (check.owners.size() > 1 && (check.largest() > 0 || verdict != nullptr)) {
+      // Copies that a delete has emptied need a verdict too, if it would close a doubt.
+      const bool is_doubted = std::ranges::any_of(check.owners, [&](const CheckedOwner& owner) {
+        return owner.has_missed_writes && report.BytesOf(owner.id, shard.id);
+      });
+      if (check.owners.size() > 1 && (check.largest() > 0 || verdict != nullptr || is_doubted)) {
         changed.push_back(std::move(check));
       }
     }
@@ -196,8 +209,7 @@ DueChecks CheckSchedule::Due(const model::Cluster& cluster, const CensusReport& 
     due.needs_statistics = due.needs_statistics || sign == LossSign::kNeedsStatistics;
     // ForgetVerdicts() removes a clean verdict from before the missed writes.
     const bool has_missed_writes =
-        verdict == nullptr && (HasDroppedHandoff(cluster, report, shard) ||
-                               std::ranges::any_of(check.owners, &CheckedOwner::has_missed_writes));
+        verdict == nullptr && std::ranges::any_of(check.owners, &CheckedOwner::has_missed_writes);
     watch.is_suspect =
         watch.is_suspect || sign == LossSign::kEvident || check.has_lost_log || has_missed_writes;
     check.is_at_rest = IsAtRest(check, watch, wall);

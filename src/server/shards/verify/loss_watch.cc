@@ -38,8 +38,7 @@ bool IsStoredDifferently(const ReplicaCheck& check, const CheckedOwner& owner) {
 
 }  // namespace
 
-// Detects files lost in a restart: this copy's files have shrunk, and the others' have not. Also
-// detects a copy that was dropped and created again, because its counters start again.
+// Detects files lost in a restart: this copy's files have shrunk, and the others' have not.
 void LossWatch::ObserveFiles(const ReplicaCheck& check, const CheckedOwner& owner, Copy* copy) {
   if (!owner.file_bytes) return;
   const std::uint64_t others = OtherFileBytes(check, owner);
@@ -47,10 +46,6 @@ void LossWatch::ObserveFiles(const ReplicaCheck& check, const CheckedOwner& owne
       std::exchange(copy->restarted_at, owner.restarted_at) != owner.restarted_at;
   if (has_restarted && *owner.file_bytes < copy->file_bytes.value_or(0) / 8 * 7 &&
       *owner.file_bytes < others && others >= copy->other_file_bytes) {
-    copy->has_lost_points = true;
-  }
-  const std::uint64_t stored = owner.stored_points.value_or(copy->stored_points);
-  if (stored < std::exchange(copy->stored_points, stored) && !has_restarted) {
     copy->has_lost_points = true;
   }
   copy->file_bytes = owner.file_bytes;

@@ -46,7 +46,6 @@ class LossWatch {
     std::optional<std::uint64_t> file_bytes{};
     std::uint64_t other_file_bytes = 0;
     std::optional<Instant> restarted_at{};
-    std::uint64_t stored_points = 0;
     bool has_lost_points = false;
   };
 

@@ -13,6 +13,7 @@
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "server/census/activity.h"
+#include "server/census/copy_review.h"
 #include "server/fitness/judge.h"
 
 namespace almanac::server {
@@ -146,28 +147,89 @@ std::set<ShardId> ShardsWithUnownedCopies(const CensusReport& report) {
   return shards;
 }
 
-// A shard's dropped handoff stays recorded until a repair has finished, or verification finds its
-// replicas equal. ForgetVerdicts() removes any such verdict from before the drop.
-bool KeepsDroppedHandoff(const fitness::Judge& judge, ShardId shard) {
-  if (!judge.HasDroppedHandoff(shard)) return false;
-  const model::ShardVerdict* verdict = model::ObservationsOf(judge.cluster()).verdicts.Find(shard);
-  return verdict == nullptr || !verdict->is_clean();
+/// Below the level kDoubts, the note carries the doubts, as far as its released fields can. From
+/// that level on, those fields are cleared once the record has taken them over.
+void UpdateReleasedMarks(const model::Cluster& cluster, const CensusReport& report,
+                         const model::Shard& shard, model::ShardNote* note) {
+  // A report from before this server's election, or before these marks, has not adopted them.
+  const model::ShardNote* reviewed = model::ObservationsOf(*report.cluster).notes.Find(shard.id);
+  const model::ShardNote adopted = reviewed != nullptr ? *reviewed : model::ShardNote();
+  if (!report.review || adopted.missed_by != note->missed_by ||
+      adopted.has_dropped_handoff != note->has_dropped_handoff) {
+    return;
+  }
+  const bool has_record = cluster.feature_level() >= model::NoteCopies::kLevel;
+  if (has_record && note->missed_by.empty() && !note->has_dropped_handoff) return;
+  std::set<NodeId> missed_by;
+  bool has_dropped = false;
+  for (const model::ShardOwner& owner : shard.owners) {
+    model::CopyState state = StateOfCopy(report, cluster, shard.id, owner.node_id);
+    std::erase_if(state.doubts, [&](const model::Doubt& doubt) {
+      return doubt.opened_in != LogIndex() || shard.owners.size() < 2;
+    });
+    if (CountsAsMissedWrites(state)) missed_by.insert(owner.node_id);
+    has_dropped = has_dropped || FindDoubt(state, model::DoubtCause::kDroppedHandoff) != nullptr;
+  }
+  note->has_dropped_handoff = has_dropped;
+  if (cluster.feature_level() >= model::FeatureLevel::kEvidence) {
+    note->missed_by.assign(missed_by.begin(), missed_by.end());
+  }
 }
 
-/// A recorded owner stays until the report says that it has recovered. The report can predate this
-/// server's election, and then has no marks at all.
-std::vector<NodeId> OwnersThatMissedWrites(const CensusReport& report, const model::Shard& shard,
-                                           const model::ShardNote& note) {
-  std::set<NodeId> nodes;
-  for (const model::ShardOwner& owner : shard.owners) {
-    const DataNodeReport* node = report.Find(owner.node_id);
-    const bool stays = std::ranges::count(note.missed_by, owner.node_id) > 0 &&
-                       (node == nullptr || !node->recovered_writes.contains(shard.id));
-    if (stays || (node != nullptr && node->missed_writes.contains(shard.id))) {
-      nodes.insert(owner.node_id);
+bool OwnsLiveShard(const model::Cluster& cluster, ShardId id, NodeId node) {
+  const model::ShardView shard = model::FindShard(cluster, id);
+  return shard && shard.is_live && shard.owners->Contains(node);
+}
+
+/// The changes that `cluster` still lacks. Those that open a doubt come first.
+std::vector<model::CopyChange> UncommittedChanges(const model::Cluster& cluster,
+                                                  const CopyReview& review) {
+  const model::CopyStates& record = model::ObservationsOf(cluster).copies;
+  std::vector<model::CopyChange> changes;
+  for (const auto& [key, change] : review.changes) {
+    const model::CopyState state = StateOfCopy(record, change.shard, change.node);
+    const bool has_room = record.size() < model::kCopyStatesMax || !change.opened.empty() ||
+                          record.Find(key) != nullptr;
+    if (has_room && OwnsLiveShard(cluster, change.shard, change.node) &&
+        Amended(state, change, LogIndex()) != state) {
+      changes.push_back(change);
     }
   }
-  return {nodes.begin(), nodes.end()};
+  std::ranges::stable_sort(changes, {}, [](const auto& change) { return change.opened.empty(); });
+  // Apply() erases the state of a copy that is no longer owned.
+  record.ForEach([&](const auto&, const model::CopyState& state) {
+    if (!OwnsLiveShard(cluster, state.shard, state.node))
+      changes.push_back({state.shard, state.node});
+  });
+  return changes;
+}
+
+/// The record of files proves a loss, so it never changes before the doubts are committed.
+std::vector<model::Command> CommandsOfLedger(const model::Cluster& cluster,
+                                             const CopyReview& review, model::NoteShards shards) {
+  const bool has_notes = !shards.notes.empty() || !shards.forgotten.empty();
+  model::NoteCopies all{.shards = std::move(shards)};
+  for (const auto& [node, files] : review.files) {
+    if (!files.IsCurrent(cluster, node)) continue;
+    if (auto change = files.ChangeOf(*model::DisksOf(cluster).Find(node))) {
+      all.files.push_back(*std::move(change));
+    }
+  }
+  std::vector<model::Command> commands;
+  if (cluster.feature_level() < model::NoteCopies::kLevel) {
+    if (all.shards.notes.size() == kNotesPerEntry) all.files.clear();
+    if (has_notes) commands.emplace_back(std::move(all.shards));
+    for (model::NoteFiles& files : all.files) commands.emplace_back(std::move(files));
+    return commands;
+  }
+  all.changes = UncommittedChanges(cluster, review);
+  if (all.changes.size() > kNotesPerEntry) {
+    if (!all.changes[kNotesPerEntry].opened.empty()) all.files.clear();
+    all.changes.resize(kNotesPerEntry);
+  }
+  if (has_notes || !all.changes.empty() || !all.files.empty())
+    commands.emplace_back(std::move(all));
+  return commands;
 }
 
 }  // namespace
@@ -180,6 +242,7 @@ LedgerChanges ShardLedger::Review(const model::Cluster& cluster, const CensusRep
   const auto waited = std::exchange(waiting_since_, {});
   const fitness::Judge judge(fitness::Evidence{report, cluster, report.taken_at_wall});
   LedgerChanges changes;
+  model::NoteShards shards;
   const auto review = [&](const model::Shard& shard, const model::ShardNote& note) {
     const OwnersView seen = ViewOfOwners(judge, shard, note);
     // An unowned copy prevents a loss, but ends one only when it is adopted: it may hold nothing
@@ -201,25 +264,24 @@ LedgerChanges ShardLedger::Review(const model::Cluster& cluster, const CensusRep
   };
   ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
     const model::ShardNote* stored = notes.Find(shard.id);
-    if (changes.command.notes.size() == kNotesPerEntry ||
+    if (shards.notes.size() == kNotesPerEntry ||
         (stored == nullptr && notes.size() >= model::kShardNotesMax)) {
       return;
     }
     const model::ShardNote before = stored != nullptr ? *stored : model::ShardNote{shard.id};
     model::ShardNote note = busy.contains(shard.id) ? before : review(shard, before);
-    note.has_dropped_handoff =
-        verifies_ && shard.owners.size() > 1 && KeepsDroppedHandoff(judge, shard.id);
-    if (cluster.feature_level() >= model::FeatureLevel::kEvidence) {
-      note.missed_by = OwnersThatMissedWrites(report, shard, before);
-    }
-    if (note != before) changes.command.notes.push_back(note);
+    UpdateReleasedMarks(cluster, report, shard, &note);
+    if (note != before) shards.notes.push_back(note);
   });
   notes.ForEach([&](ShardId id, const model::ShardNote&) {
     const model::ShardView shard = model::FindShard(cluster, id);
-    if ((!shard || !shard.is_live) && changes.command.forgotten.size() < kNotesPerEntry) {
-      changes.command.forgotten.push_back(id);
+    if ((!shard || !shard.is_live) && shards.forgotten.size() < kNotesPerEntry) {
+      shards.forgotten.push_back(id);
     }
   });
+  const CopyReview none;
+  changes.commands =
+      CommandsOfLedger(cluster, report.review ? *report.review : none, std::move(shards));
   return changes;
 }
 

@@ -3,31 +3,30 @@
 //
 // Updates the replicated record of each shard (model::ShardNote): whether it has been written, has
 // lost all its copies, or has got its files back. Recording the written shards reveals a loss even
-// if it happens while no meta server runs.
+// if it happens while no meta server runs. The same entry commits the census's review of the copies
+// (census/copy_review.h).
 //
 // Layer: server/shards. No I/O. It visits every shard group, so call it on a worker thread.
 #pragma once
 
 #include <map>
 
+#include <vector>
 #include "base/clock.h"
-#include "model/conditions/observation_commands.h"
+#include "model/commands.h"
 #include "server/census/census_report.h"
 
 namespace almanac::server {
 
 struct LedgerChanges {
-  model::NoteShards command;
+  /// Commit them in order, and stop at a failure. There is at most one from level kDoubts on.
+  std::vector<model::Command> commands;
   bool needs_statistics = false;  ///< A decision needs fresh statistics from the data nodes.
 };
 
 /// Thread-compatible. The verifier creates a new one for each term in which it leads.
 class ShardLedger {
  public:
-  /// If `verifies` is false, dropped handoff is not recorded, because only verification can clear
-  /// that record.
-  explicit ShardLedger(bool verifies) : verifies_(verifies) {}
-
   /// `cluster` is at least as new as the report.
   [[nodiscard]] LedgerChanges Review(const model::Cluster& cluster, const CensusReport& report,
                                      Instant now);
@@ -35,7 +34,6 @@ class ShardLedger {
   [[nodiscard]] bool is_waiting() const { return !waiting_since_.empty(); }
 
  private:
-  bool verifies_;
   std::map<ShardId, Instant> waiting_since_;  ///< Shards whose decision waits for statistics.
 };
 

@@ -37,7 +37,6 @@ Verifier::Verifier(ShardsConfig config, VerifierEnvironment environment)
     : config_(std::move(config)),
       env_(std::move(environment)),
       schedule_(config_.verify_interval),
-      ledger_(is_enabled()),
       tick_(is_enabled() ? schedule_.tick() : std::chrono::seconds(10)),
       speed_(config_.verify_rate),
       pool_("verify", 3, 3) {}
@@ -85,14 +84,15 @@ std::optional<VerificationBacklog> Verifier::backlog() const {
 void Verifier::Round(Term term, bool compares) {
   if (std::exchange(scheduled_term_, term) != term) {
     schedule_ = CheckSchedule(config_.verify_interval);
-    ledger_ = ShardLedger(is_enabled());
+    ledger_ = ShardLedger();
     noted_tally_ = nullptr;
   }
-  if (compares) CompareRound();
   const Instant began = env_.clock.Now();
   // Update the notes after every new listing: a shard lost before it is noted goes unnoticed.
   if (compares || env_.report()->shards != noted_tally_) UpdateNotes();
   const Instant now = env_.clock.Now();
+  // A comparison closes only the doubts that were committed before it was planned.
+  if (compares) CompareRound();
   const std::lock_guard lock(mutex_);
   next_notes_ = now + std::clamp<Duration>((now - began) * kNotesShare, kBetweenRounds,
                                            std::max<Duration>(tick_, kBetweenRounds));

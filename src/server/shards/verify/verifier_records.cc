@@ -3,7 +3,6 @@
 //
 // The part of the verifier that commits verdicts and notes.
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "base/log.h"
@@ -11,6 +10,7 @@
 #include "model/conditions/observations.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
+#include "server/census/copy_review.h"
 #include "server/shards/verify/verifier.h"
 
 namespace almanac::server {
@@ -51,15 +51,20 @@ bool MayHaveReadOtherDisk(const ReplicaCheck& check, const model::Cluster& clust
          });
 }
 
-/// By shard, when an owner last failed to store a write, or a handoff queue dropped one.
-std::map<ShardId, std::int64_t> LastMissedWrites(const CensusReport& report) {
-  std::map<ShardId, std::int64_t> last;
-  const auto add = [&](const std::map<ShardId, WallTime>& times) {
-    for (const auto& [shard, time] : times) last[shard] = std::max(last[shard], time.unix_nanos);
-  };
-  add(report.dropped_handoff);
-  for (const DataNodeReport& node : report.nodes) add(node.missed_writes);
-  return last;
+/// The shards with a clean verdict that the census has reviewed, and that has left a doubt open.
+std::set<ShardId> ShardsWithOutdatedVerdicts(const model::Cluster& cluster,
+                                             const CensusReport& report) {
+  std::set<ShardId> shards;
+  if (!report.review) return shards;
+  for (const model::CopyState& state : report.review->doubted) {
+    const auto* reviewed = model::ObservationsOf(*report.cluster).verdicts.Find(state.shard);
+    const auto* current = model::ObservationsOf(cluster).verdicts.Find(state.shard);
+    if (AwaitsComparison(state) && reviewed != nullptr && current != nullptr &&
+        *reviewed == *current && current->is_clean()) {
+      shards.insert(state.shard);
+    }
+  }
+  return shards;
 }
 
 void LogFinding(const model::ShardVerdict& verdict) {
@@ -155,11 +160,9 @@ void Verifier::ForgetVerdicts(const CensusReport& report) {
     // If the commit fails, the next round must read the same jobs again.
     if (!Commit(std::exchange(command, {}))) examined_.clear();
   };
-  const std::map<ShardId, std::int64_t> missed = LastMissedWrites(report);
-  model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
-    const auto last = missed.find(id);
-    const bool is_outdated =
-        last != missed.end() && of.is_clean() && of.compared_at <= last->second;
+  const std::set<ShardId> outdated = ShardsWithOutdatedVerdicts(*cluster, report);
+  model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict&) {
+    const bool is_outdated = outdated.contains(id);
     const model::ShardView shard = model::FindShard(*cluster, id);
     const bool is_needed = is_enabled() && shard && shard.is_live && shard.owners->size() > 1;
     if (!is_needed || is_outdated || contradicted.contains(id)) command.forgotten.push_back(id);
@@ -174,9 +177,11 @@ void Verifier::UpdateNotes() {
   if (cluster->feature_level() < model::NoteShards::kLevel) return;
   const Instant now = env_.clock.Now();
   const LedgerChanges changes = ledger_.Review(*cluster, *report, now);
-  const bool is_current = changes.command.notes.empty() && changes.command.forgotten.empty();
+  const bool is_current = changes.commands.empty();
   noted_tally_ = is_current && !ledger_.is_waiting() ? report->shards : nullptr;
-  if (!is_current) Commit(changes.command);
+  for (const model::Command& command : changes.commands) {
+    if (!Commit(command)) break;
+  }
   if (changes.needs_statistics) static_cast<void>(RefreshStatistics(now, /*is_urgent=*/false));
 }
 

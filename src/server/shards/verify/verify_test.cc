@@ -153,7 +153,9 @@ class ShardLedgerTest : public ::testing::Test {
     report_.nodes[0].node.id = kNode;
     report_.nodes[0].listing = std::make_shared<const ShardListing>(listing);
     report_.nodes[0].activity = std::make_shared<const NodeActivity>(activity);
-    Commit(ShardLedger(true).Review(*cluster_, report_, Instant()).command);
+    for (const auto& command : ShardLedger().Review(*cluster_, report_, Instant()).commands) {
+      Commit(command);
+    }
     const model::ShardNote* note = model::ObservationsOf(*cluster_).notes.Find(kShard);
     return note == nullptr ? "none" : std::string(model::Name(note->presence));
   }

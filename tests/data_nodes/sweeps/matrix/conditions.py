@@ -78,6 +78,10 @@ EXEMPT = {
     "writes-blocked": "needs a firewall between two data nodes, which status_faults_test.py sets up",
     "unreadable": "a real node lists an error only for a copy that it is just opening or deleting",
     "damaged": "bars no command, and comes with `missing` after a restart; unfit_nodes_test.py has it",
+    "points-lost": "bars the same commands as `incomplete`; doubts_test.py has it",
+    "unloaded": "only a real node loses its files in a delete; doubts_test.py has it",
+    "joining": "lasts only while a job holds the shard, as in `during-move`, and needs writes that outrun the merge",
+    "lagging": "bars no command, and comes with `joining`",
     "wrong-clock": "bars no command; unfit_nodes_test.py has it",
     "unresolved": "needs a name server; such a node is also `down` or `unlisted`, and unfit_nodes_test.py has it",
 }

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/losses/file_notes.h"
+#include "server/census/file_notes.h"
 
 #include <gtest/gtest.h>
 
@@ -10,16 +10,17 @@ namespace almanac::server {
 namespace {
 
 /// The record of one node with one copy.
-class FileRecord : public ::testing::Test {
+class FileRecordTest : public ::testing::Test {
  protected:
   static constexpr ShardId kCopy{7};
 
   /// Applies the notes for statistics of the process that started at `started`.
   bool See(std::int64_t started, const datanode::ShardCounters& counters) {
-    const auto notes =
-        PlanFileNotes(disk_, {.handoff = {datanode::HandoffQueues::State::kListed, {}, ""},
-                              .shards = {{kCopy, counters}},
-                              .started = WallTime{started}});
+    FileRecord record = FileRecord::Of(disk_);
+    record.Update({.handoff = {datanode::HandoffQueues::State::kListed, {}, ""},
+                   .shards = {{kCopy, counters}},
+                   .started = WallTime{started}});
+    const auto notes = record.ChangeOf(disk_);
     if (!notes) return false;
     disk_.started = notes->started;
     disk_.unloaded = notes->unloaded;
@@ -33,7 +34,7 @@ class FileRecord : public ::testing::Test {
   model::NodeDisk disk_;
 };
 
-TEST_F(FileRecord, ChangesOnlyWithAFirstFlushOrAStart) {
+TEST_F(FileRecordTest, ChangesOnlyWithAFirstFlushOrAStart) {
   EXPECT_TRUE(See(1, {.cache_bytes = 9}));
   EXPECT_FALSE(See(1, {.cache_bytes = 99}));
   EXPECT_TRUE(See(1, {.files = 1}));
@@ -41,7 +42,7 @@ TEST_F(FileRecord, ChangesOnlyWithAFirstFlushOrAStart) {
   EXPECT_EQ(disk_.flushed, std::vector{kCopy});
 }
 
-TEST_F(FileRecord, ACopyThatWasNeverFlushedOrWasEmptiedGetsNoDoubt) {
+TEST_F(FileRecordTest, ACopyThatWasNeverFlushedOrWasEmptiedGetsNoDoubt) {
   See(1, {.cache_bytes = 9});
   See(2, {.cache_bytes = 9});
   EXPECT_FALSE(is_unloaded());
@@ -51,7 +52,7 @@ TEST_F(FileRecord, ACopyThatWasNeverFlushedOrWasEmptiedGetsNoDoubt) {
   EXPECT_FALSE(is_unloaded());
 }
 
-TEST_F(FileRecord, ADoubtOutlastsTheNodesOwnFlushAndEndsWithAReopening) {
+TEST_F(FileRecordTest, ADoubtOutlastsTheNodesOwnFlushAndEndsWithAReopening) {
   See(1, {.files = 3});
   See(2, {.cache_bytes = 9});
   EXPECT_TRUE(is_unloaded());
@@ -61,7 +62,7 @@ TEST_F(FileRecord, ADoubtOutlastsTheNodesOwnFlushAndEndsWithAReopening) {
   EXPECT_FALSE(is_unloaded());
 }
 
-TEST_F(FileRecord, ARestartEndsADoubtWhetherOrNotTheFilesAreBack) {
+TEST_F(FileRecordTest, ARestartEndsADoubtWhetherOrNotTheFilesAreBack) {
   for (const std::uint64_t files : {0U, 3U}) {
     See(1, {.files = 3});
     See(2, {});

@@ -1,0 +1,320 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/census/shard_review.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "base/planted.h"
+#include "datanode/copy_signs.h"
+#include "model/jobs/shard_jobs.h"
+#include "model/lookups.h"
+#include "server/census/lost_shards.h"
+
+namespace almanac::server {
+namespace {
+
+using datanode::ShardCounters;
+using model::Doubt;
+using model::DoubtCause;
+using enum model::DoubtCause;
+
+/// With one point for each series, a flushed file is up to this many times larger than the cache.
+constexpr std::uint64_t kFlushGrowthMax = 5;
+/// The readings of one round are at most this far apart.
+constexpr std::chrono::seconds kReadingSpread{2};
+
+/// Whether the node owned this very copy in that version of the metadata.
+bool WasOwnedIn(const model::Cluster& then, const model::CopyState& state) {
+  const model::ShardView shard = model::FindShard(then, state.shard);
+  return shard && shard.owners->Contains(state.node) &&
+         StateOfCopy(model::ObservationsOf(then).copies, state.shard, state.node).reset_in ==
+             state.reset_in;
+}
+
+/// Whether the copy holds only what was written since its node started.
+bool HasBegunEmpty(const ShardCounters& counters) {
+  return counters.files == 0 && counters.fields_created > 0 && !HasReplayedLog(counters);
+}
+
+/// One owner's copy, with the observations that apply to it.
+struct SeenCopy {
+  const ReviewedNode& node;
+  model::CopyState& state;
+  bool is_observed = false;  ///< If false, the pointers are null, and say nothing.
+  const ListedCopy* listed = nullptr;
+  const ShardCounters* counters = nullptr;
+
+  [[nodiscard]] bool Has(DoubtCause cause) const { return FindDoubt(state, cause) != nullptr; }
+  [[nodiscard]] bool had_files() const { return node.earlier_files.flushed.contains(state.shard); }
+  [[nodiscard]] bool is_unloaded() const {
+    return node.files != nullptr && node.files->unloaded.contains(state.shard);
+  }
+  [[nodiscard]] bool is_readable() const { return listed != nullptr && !listed->has_error; }
+  [[nodiscard]] bool lists_points() const { return is_readable() && listed->has_points(); }
+  [[nodiscard]] Instant read_at() const { return node.report->reading.asked_at; }
+  [[nodiscard]] const ShardCounters* earlier_counters() const {
+    const Sighting& earlier = node.earlier;
+    return earlier.statistics ? earlier.statistics->Find(state.shard) : nullptr;
+  }
+};
+
+class ShardRules {
+ public:
+  ShardRules(const CensusReport& report, const EqualityProofs& proofs)
+      : report_(report), proofs_(proofs) {}
+
+  void Add(ReviewedCopy& copy) {
+    SeenCopy& seen = copies_.emplace_back(SeenCopy{*copy.node, copy.state});
+    const ShardId shard = copy.state.shard;
+    const ShardListing* listing = copy.node->listing;
+    const bool is_given_up = IsGivenUp(*report_.cluster, shard);
+    if (is_given_up) {
+      std::erase_if(copy.state.doubts, [](const Doubt& each) { return each.cause != kJoining; });
+    }
+    // A change of disk has conditions of its own.
+    if (is_given_up || IsDisplaced(*report_.cluster, *copy.node->report, shard)) {
+      copy.state.held_at = 0;
+    } else if (listing != nullptr && WasOwnedIn(*listing->cluster, copy.state)) {
+      seen.is_observed = true;
+      seen.listed = listing->Find(shard);
+      if (copy.node->statistics != nullptr) seen.counters = copy.node->statistics->Find(shard);
+    } else if (const auto& old = copy.node->report->listing;
+               old && !copy.node->earlier.listing && copy.state.doubts.empty() &&
+               WasOwnedIn(*old->cluster, copy.state)) {
+      // This server may have seen points as a follower, which the last leader has not recorded.
+      NotePoints(seen, old->Find(shard));
+    }
+  }
+
+  void Run() {
+    for (const SeenCopy& copy : copies_) {
+      CloseIfEqual(copy);
+      if (!copy.is_observed) continue;
+      if (copy.listed == nullptr) {
+        ReviewOmitted(copy);
+      } else {
+        ReviewReturned(copy);
+        if (copy.node.is_newly_read && copies_.size() > 1) ReviewCounters(copy);
+      }
+    }
+    const bool was_deleted = std::ranges::any_of(copies_, TestifiesToDelete);
+    for (const SeenCopy& copy : copies_) {
+      if (was_deleted && !PLANTED(DeleteLooksLikeLoss)) EndRecordOfFiles(copy);
+      if (copy.is_readable() && !copy.lists_points()) copy.state.held_at = 0;
+      NotePoints(copy, copy.listed);
+    }
+    for (const SeenCopy& copy : copies_) {
+      ReviewUnloaded(copy);
+      const Doubt* suspicion = FindDoubt(copy.state, kRecreated);
+      if (suspicion != nullptr && (IsFoundIncomplete(copy, *suspicion) || HoldsLess(copy))) {
+        ChangeCause(copy, *suspicion, kLostPoints);
+      }
+    }
+  }
+
+ private:
+  void NotePoints(const SeenCopy& copy, const ListedCopy* listed) const {
+    if (copy.state.held_at != 0 || listed == nullptr || !listed->has_points()) return;
+    const WallTime now = report_.TimeOn(copy.state.node, report_.taken_at_wall);
+    copy.state.held_at = listed->modified_at > 0 ? listed->modified_at : now.unix_nanos;
+  }
+
+  void Open(const SeenCopy& copy, DoubtCause cause) const {
+    Doubt doubt = NewDoubt(report_, cause);
+    if (copy.node.statistics != nullptr) doubt.started = StartOf(*copy.node.statistics);
+    if (cause == kUnopened) doubt.bytes = ExpectedBytes(copy);
+    OpenDoubt(copy.state, doubt);
+  }
+
+  /// A repair that began after the first cause also closes the second.
+  static void ChangeCause(const SeenCopy& copy, Doubt doubt, DoubtCause cause) {
+    CloseDoubt(copy.state, doubt.cause);
+    doubt.cause = cause;
+    doubt.opened_in = {};
+    OpenDoubt(copy.state, doubt);
+  }
+
+  /// The copy's last listed size, or else the smallest one of the other owners; 0 if unknown.
+  [[nodiscard]] std::uint64_t ExpectedBytes(const SeenCopy& copy) const {
+    const auto& earlier = copy.node.earlier.listing;
+    if (const ListedCopy* own = earlier ? earlier->Find(copy.state.shard) : nullptr) {
+      return own->bytes;
+    }
+    std::uint64_t bytes = 0;
+    for (const SeenCopy& other : copies_) {
+      if (other.lists_points() && (bytes == 0 || other.listed->bytes < bytes)) {
+        bytes = other.listed->bytes;
+      }
+    }
+    return bytes;
+  }
+
+  /// Two times are compared only if this leader's clock has given both.
+  [[nodiscard]] bool WasComparedAfter(const Doubt& doubt) const {
+    if (proofs_.verdict == nullptr) return false;
+    if (doubt.opened_in != LogIndex()) return proofs_.verdict->doubts_as_of >= doubt.opened_in;
+    return proofs_.is_verdict_new && proofs_.verdict->compared_at > doubt.seen_at;
+  }
+
+  [[nodiscard]] bool IsFoundIncomplete(const SeenCopy& copy, const Doubt& doubt) const {
+    return WasComparedAfter(doubt) &&
+           std::ranges::count(proofs_.verdict->incomplete, copy.state.node,
+                              &model::IncompleteCopy::node) > 0;
+  }
+
+  // A shard's only copy cannot be compared. ShardLedger reports its loss.
+  void CloseIfEqual(const SeenCopy& copy) const {
+    std::erase_if(copy.state.doubts, [&](const Doubt& doubt) {
+      const bool needs_listing = doubt.cause == kVanished || doubt.cause == kUnopened;
+      if (!IsClosedByEquality(doubt.cause) || (needs_listing && !copy.is_readable())) return false;
+      return copies_.size() == 1 || proofs_.repair > doubt.last_job ||
+             (WasComparedAfter(doubt) && proofs_.verdict->is_clean());
+    });
+  }
+
+  // A copy without a baseline may only await its first handoff.
+  void ReviewOmitted(const SeenCopy& copy) const {
+    const model::Cluster& then = *copy.node.listing->cluster;
+    const ShardId shard = copy.state.shard;
+    const bool is_first = !copy.node.earlier.listing;
+    // Earlier levels record a copy that failed to open as one that has missed writes.
+    const bool is_inherited = is_first && copy.Has(kMissedWrites) && HasHadPoints(then, shard);
+    const bool had_files =
+        copy.had_files() && HistoryOfFiles(then, copy.state.node, shard).has_had_files;
+    const bool had_points = std::exchange(copy.state.held_at, 0) != 0;
+    if (is_first && PLANTED(FirstListingProvesNothing)) return;
+    if (had_points || ((had_files || is_inherited) && !HasGoneUnlisted(copy.state))) {
+      return Open(copy, copy.node.may_have_restarted || is_inherited ? kUnopened : kVanished);
+    }
+    // A repair that has left the copy unlisted must not close its doubt later.
+    const model::ShardJob* repair = model::FindJob(then, proofs_.repair);
+    if (repair == nullptr || !model::HasEnded(repair->state)) return;
+    for (Doubt& doubt : copy.state.doubts) {
+      if (!IsClosedByEquality(doubt.cause) || doubt.last_job >= repair->id) continue;
+      doubt.last_job = repair->id;
+      doubt.opened_in = {};
+    }
+  }
+
+  // A node opens a copy only at its start, and may then leave out the file that was damaged.
+  static void ReviewReturned(const SeenCopy& copy) {
+    const Doubt* doubt = FindDoubt(copy.state, kUnopened);
+    if (doubt == nullptr || !copy.is_readable() || copy.node.statistics == nullptr) return;
+    const bool is_whole = StartOf(*copy.node.statistics) != doubt->started &&
+                          copy.counters != nullptr &&
+                          (copy.counters->files > 0 || HasReplayedLog(*copy.counters)) &&
+                          copy.listed->bytes >= doubt->bytes;
+    // Even a whole copy has rejected the writes in between.
+    ChangeCause(copy, *doubt, is_whole ? kRecreated : kLostPoints);
+  }
+
+  /// Finds a copy that was created again before any listing could omit it.
+  void ReviewCounters(const SeenCopy& copy) const {
+    if (copy.Has(kLostPoints) || !copy.is_readable()) return;
+    const std::int64_t held_at = copy.state.held_at;
+    if (copy.node.may_have_restarted) {
+      const bool had_points = held_at != 0 ? held_at < StartOf(*copy.node.statistics)
+                                           : copy.had_files() && copy.lists_points();
+      if (had_points && (copy.counters == nullptr || HasBegunEmpty(*copy.counters))) {
+        Open(copy, kRecreated);
+        copy.state.held_at = 0;
+      }
+      return;
+    }
+    // Only the removal of a copy resets its count of points. A delete does not.
+    const ShardCounters* earlier = copy.earlier_counters();
+    const bool was_reset = earlier != nullptr && held_at != 0 &&
+                           (copy.counters == nullptr || copy.counters->points < earlier->points) &&
+                           WasOwnedIn(*copy.node.earlier.read_under, copy.state);
+    const bool has_lost_files = copy.had_files() && !copy.is_unloaded() &&
+                                copy.counters != nullptr && HasBegunEmpty(*copy.counters) &&
+                                HoldsLess(copy);
+    if ((was_reset || has_lost_files) && !copy.Has(kVanished)) Open(copy, kVanished);
+  }
+
+  /// Under a running process, only a delete takes the files or all points from a listed copy.
+  static bool TestifiesToDelete(const SeenCopy& copy) {
+    if (!copy.is_readable() || copy.node.may_have_restarted || CountsAsMissedWrites(copy.state) ||
+        copy.node.earlier_files.unloaded.contains(copy.state.shard)) {
+      return false;
+    }
+    if (copy.state.held_at != 0 && !copy.lists_points()) return true;
+    return copy.had_files() && copy.node.is_newly_read && copy.counters != nullptr &&
+           copy.counters->files == 0;
+  }
+
+  static void EndRecordOfFiles(const SeenCopy& copy) {
+    const bool shows_files =
+        copy.node.is_newly_read && copy.counters != nullptr && copy.counters->files > 0;
+    if (copy.node.files == nullptr || shows_files) return;
+    copy.node.files->flushed.erase(copy.state.shard);
+    copy.node.files->unloaded.erase(copy.state.shard);
+  }
+
+  /// What the copy's cache will hold once its handoff has arrived.
+  [[nodiscard]] std::uint64_t ExpectedCacheBytes(const SeenCopy& copy) const {
+    std::uint64_t bytes = copy.counters->cache_bytes;
+    for (const DataNodeReport& sender : report_.nodes) {
+      if (!sender.reading.value) continue;
+      const datanode::QueueList& queues = sender.reading.value->handoff.queues;
+      const auto queue = queues.find({copy.state.node, copy.state.shard});
+      if (queue != queues.end()) bytes += queue->second.disk_bytes;
+    }
+    return bytes;
+  }
+
+  /// Whether a copy without files holds less than another one, even if a delete had emptied both.
+  /// Everything that was written after such a delete would be in this copy's cache.
+  [[nodiscard]] bool HoldsLess(const SeenCopy& copy) const {
+    const DataNodeReport& node = *copy.node.report;
+    if (copy.counters == nullptr || copy.counters->files > 0 || node.awaits_queues) return false;
+    const std::uint64_t cached = ExpectedCacheBytes(copy);
+    return std::ranges::any_of(copies_, [&](const SeenCopy& other) {
+      // Deleted points stay in their files until a compaction, but leave the index at once.
+      if (other.counters == nullptr || other.counters->indexed_series == 0U ||
+          other.read_at() < node.presence.returned_at ||
+          std::chrono::abs(other.read_at() - copy.read_at()) > kReadingSpread) {
+        return false;
+      }
+      const std::uint64_t surplus = cached - std::min(cached, other.counters->cache_bytes);
+      return other.counters->file_bytes > kFlushGrowthMax * surplus ||
+             (cached == 0 && other.counters->cache_bytes > 0 && other.lists_points() &&
+              other.node.listing->asked_at + kFirstWriteSpread < copy.read_at());
+    });
+  }
+
+  void ReviewUnloaded(const SeenCopy& copy) const {
+    if (!copy.is_unloaded()) {
+      CloseDoubt(copy.state, kUnloaded);
+    } else if (!copy.Has(kUnloaded) && copy.counters != nullptr) {
+      // An only copy has no witness. If it has started with points, it was hardly emptied.
+      const bool has_points = HasReplayedLog(*copy.counters) && copy.counters->cache_bytes > 0;
+      if ((copies_.size() == 1 ? has_points : HoldsLess(copy)) || PLANTED(DeleteLooksLikeLoss)) {
+        Open(copy, kUnloaded);
+      }
+    }
+  }
+
+  const CensusReport& report_;
+  const EqualityProofs& proofs_;
+  std::vector<SeenCopy> copies_;
+};
+
+}  // namespace
+
+Doubt NewDoubt(const CensusReport& report, DoubtCause cause) {
+  return {.cause = cause,
+          .seen_at = report.taken_at_wall.unix_nanos,
+          .last_job = model::JobsOf(*report.cluster).last_id};
+}
+
+void ReviewShard(const CensusReport& report, const EqualityProofs& proofs,
+                 std::vector<ReviewedCopy>& copies) {
+  ShardRules rules(report, proofs);
+  for (ReviewedCopy& copy : copies) rules.Add(copy);
+  rules.Run();
+}
+
+}  // namespace almanac::server
