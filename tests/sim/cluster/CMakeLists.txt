@@ -29,7 +29,7 @@ almanac_test(cluster_teeth_test SOURCES cluster_teeth_test.cc hunt.cc
 
 # Ordinary test programs, linked again with the planted objects, for the bugs that the simulation does not catch.
 add_executable(planted_cases)
-foreach(test admission_test job_faults_test raft_log_test raft_scenarios_test shard_jobs_test)
+foreach(test absences_test admission_test job_faults_test raft_log_test raft_scenarios_test shard_jobs_test)
   get_target_property(program ${test} ALMANAC_PROGRAM)
   target_sources(planted_cases PRIVATE $<TARGET_OBJECTS:${program}>)
   target_link_libraries(planted_cases PRIVATE $<TARGET_PROPERTY:${program},LINK_LIBRARIES>)

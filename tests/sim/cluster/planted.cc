@@ -72,6 +72,11 @@ constexpr Bug kBugs[] = {
      "JobRegressions.AnOldDiskReturnsAfterAllPointsWereDropped"},
     {"UploadOfLostShardDeleted", "a job deletes an upload that has a lost shard's points", 0,
      "JobRegressions.ACancelledUploadOutlivesItsSource"},
+    // The record of copies.
+    {"DeleteLooksLikeLoss", "a node that restarts after a delete loses its clients", 0,
+     "Absences.DeletesAtRandom"},
+    {"FirstListingProvesNothing", "a new leader overlooks a copy that has failed to open", 0,
+     "Absences.LossesAtRandom"},
     // Engine adapter.
     {"PendingForgottenOnStepDown", "a deposed leader does not fail pending requests", 0,
      "All/RaftTraps.DoNotCloseWithGuards/LeadershipLostWhileCommandsWait"},

@@ -11,6 +11,7 @@
 #include <gtest/gtest.h>
 
 #include "base/log.h"
+#include "testing/sim/absences/copy_scenario.h"
 #include "testing/sim/absences/scenario.h"
 #include "testing/sim/fiber_scheduler.h"
 
@@ -22,7 +23,7 @@ std::uint64_t Setting(const char* name, std::uint64_t fallback) {
   return value != nullptr ? std::stoull(value) : fallback;
 }
 
-Counts RunSeeds(std::uint64_t usual_seeds, const std::function<void(Scenario&, Random&)>& body) {
+Counts RunWorlds(std::uint64_t usual_seeds, const std::function<void(SimWorld&, Counts&)>& body) {
   log::SetSink([](log::Level, std::string_view) {}, log::Level::kError);
   const std::uint64_t first = Setting("ALMANAC_FIRST_SEED", 1);
   const std::uint64_t seeds = Setting("ALMANAC_SEEDS", usual_seeds);
@@ -32,17 +33,25 @@ Counts RunSeeds(std::uint64_t usual_seeds, const std::function<void(Scenario&, R
     SimWorld world(seed);
     world.trace().Print(seeds == 1);
     FiberScheduler scheduler(world.queue());
-    static_cast<void>(scheduler.Start([&] {
-      Scenario scenario(world, counts);
-      body(scenario, world.random());
-      scenario.Wait(kRecovery + seconds(15));
-    }));
+    static_cast<void>(scheduler.Start([&] { body(world, counts); }));
     while (scheduler.alive() > 0) world.RunFor(seconds(1));
     EXPECT_TRUE(world.violations().empty()) << "seed " << seed << " " << world.violations().front();
     traces.Add(world.trace().digest());
   }
   std::cout << seeds << " seeds, with the digest " << traces.Finish().value << "\n";
   return counts;
+}
+
+Counts RunSeeds(std::uint64_t usual_seeds, const std::function<void(Scenario&, Random&)>& body) {
+  return RunWorlds(usual_seeds, [&](SimWorld& world, Counts& counts) {
+    Scenario scenario(world, counts);
+    body(scenario, world.random());
+    scenario.Wait(kRecovery + seconds(15));
+  });
+}
+
+void PrintCounts(const Counts& counts) {
+  for (const auto& [kind, count] : counts) std::cout << kind << ": " << count << "\n";
 }
 
 /// No limit may be what lets these cases pass.
@@ -85,8 +94,22 @@ TEST(Absences, AtRandom) {
     scenario.Wait(Between(random, seconds(10), seconds(50)));
     scenario.RunRandomEpisode();
   });
-  for (const auto& [kind, count] : counts) std::cout << kind << ": " << count << "\n";
+  PrintCounts(counts);
   EXPECT_GT(counts["a healthy node was asked"], 0U);
+}
+
+TEST(Absences, DeletesAtRandom) {
+  Counts counts =
+      RunWorlds(50, [](SimWorld& world, Counts& own) { CopyScenario(world, own).RunDeletes(); });
+  PrintCounts(counts);
+  EXPECT_GT(counts["a healthy copy was judged"], 0U);
+}
+
+TEST(Absences, LossesAtRandom) {
+  Counts counts =
+      RunWorlds(50, [](SimWorld& world, Counts& own) { CopyScenario(world, own).RunLoss(); });
+  PrintCounts(counts);
+  EXPECT_GT(counts["a committed doubt was judged"], 0U);
 }
 
 }  // namespace

@@ -47,9 +47,11 @@ class Client {
         its.sender = &host;
     }
   }
-  /// Only verification, which is not modelled, finds the points that an unmarked disk has lost.
+  /// No refill restores the points that an unmarked disk has lost.
   void NoteUnmarkedLoss(const Host& host) {
-    for (const auto& [shard, points] : host.copies) hosts_[&host].unmarked_losses[shard] |= points;
+    for (const auto& [shard, copy] : host.disk.copies) {
+      hosts_[&host].unmarked_losses[shard] |= copy.points();
+    }
   }
   void NoteReturn(const Host& host) {
     hosts_[&host].sick_at = now();
@@ -110,7 +112,7 @@ class Client {
   }
   [[nodiscard]] bool IsLeaderSettled() const { return leaderless_at_ < now() - kNewLeader; }
   [[nodiscard]] Points Missing(const Host& host, ShardId id) const {
-    return cluster_.shards.at(id).acknowledged & ~host.PointsOf(id);
+    return cluster_.shards.at(id).acknowledged & ~host.disk.PointsOf(id);
   }
   [[nodiscard]] bool LacksPoints(const Host& host) const {
     return std::ranges::any_of(cluster_.shards, [&](const auto& each) {

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Three servers and some hosts under writes. The servers share one store, so an election is only a
-// time without a leader. Handoff, disk markers and refills are modelled.
+// time without a leader. Handoff and refills are modelled.
 //
 // Layer: testing/sim. Use it from a thread of a FiberScheduler.
 #pragma once
@@ -27,18 +27,19 @@ struct SimShard {
   std::vector<Host*> owners;
   Instant created_at;
   Points acknowledged{};
+  bool takes_writes = true;
 };
 
 class SimCluster {
  public:
-  explicit SimCluster(SimWorld& world) : world_(world), http_(world) {
+  explicit SimCluster(SimWorld& world, Settings settings = {})
+      : world_(world), settings_(settings), http_(world) {
     Bootstrap();
     for (Endpoint server = 1; server <= kServers; ++server) StartServer(server);
     Elect(1);
     Every(milliseconds(250), [this] {
       for (const auto& [number, server] : running_) server->Tick();
     });
-    Every(milliseconds(250), [this] { MarkDisks(); });
     Every(milliseconds(500), [this] { Write(); });
     Every(seconds(4), [this] { Refill(); });
   }
@@ -55,9 +56,29 @@ class SimCluster {
 
   std::deque<Host> hosts;
   std::map<ShardId, SimShard> shards;
+  /// The chance that the leader dies at one of its commits, just before it or just after it.
+  double death_at_commit = 0;
 
   [[nodiscard]] Endpoint leader() const { return leader_; }
   void Sleep(Duration time) const { SleepFor(world_.clock(), time); }
+  [[nodiscard]] std::shared_ptr<const model::Cluster> metadata() const {
+    return store_.view()->cluster;
+  }
+  [[nodiscard]] bool IsRunning(Endpoint server) const { return running_.contains(server); }
+  /// There must be a leader.
+  [[nodiscard]] std::shared_ptr<const server::CensusReport> report() const {
+    return running_.at(leader_)->census().report();
+  }
+  [[nodiscard]] bool IsMarked(const Host& host) const {
+    return host.disk.markers.contains(
+        datanode::MarkerOf(server::RecordedEpoch(*metadata(), host.id)));
+  }
+
+  /// Waits for a leader.
+  void Commit(const model::Command& command) {
+    while (leader_ == 0) Sleep(milliseconds(100));
+    CHECK(Execute(command).has_value());
+  }
 
   /// The answer of GET /data-ready.
   [[nodiscard]] server::fitness::Readiness ReadinessOf(const Host& host) const {
@@ -70,7 +91,7 @@ class SimCluster {
   /// Whether the disk has its marker and needs no refill. Both need a leader.
   [[nodiscard]] bool IsDiskSettled(const Host& host) const {
     const auto cluster = metadata();
-    return host.marker != 0 && std::ranges::none_of(shards, [&](const auto& each) {
+    return IsMarked(host) && std::ranges::none_of(shards, [&](const auto& each) {
              return model::DisksOf(*cluster).IsDisplaced(each.first, host.id);
            });
   }
@@ -122,12 +143,15 @@ class SimCluster {
   }
   void EndServer(Endpoint number) {
     http_.Close(ServerAddress(number));
+    running_.at(number)->Kill();
     running_.erase(number);
   }
   void StartServer(Endpoint number) {
     using enum server::CensusRole;
-    Server* server = running_[number] =
-        &servers_.emplace_back(world_.clock(), store_, announcements_, hosts, [this, number] {
+    Server* server = running_[number] = &servers_.emplace_back(
+        ServerEnvironment{world_, store_, announcements_, hosts, settings_,
+                          std::bind_front(&SimCluster::ExecuteOrDie, this)},
+        [this, number] {
           return leader_ == 0 ? kOutdated : leader_ == number ? kLeader : kFollower;
         });
     http_.Place(ServerAddress(number), number);
@@ -138,15 +162,12 @@ class SimCluster {
  private:
   static bool TakesWrites(const Host& host) { return host.answers() && host.is_attached(); }
 
-  [[nodiscard]] std::shared_ptr<const model::Cluster> metadata() const {
-    return store_.view()->cluster;
-  }
   [[nodiscard]] Host& HostOf(NodeId id) { return *std::ranges::find(hosts, id, &Host::id); }
 
   void Bootstrap() {
     std::string bytes;
     const auto first =
-        model::BootstrapCluster({1}, ServerAddress(1), "meta1:8089", model::kSupportedLevel);
+        model::BootstrapCluster({1}, ServerAddress(1), "meta1:8089", settings_.level);
     const Status captured = store_.Capture(first)->WriteTo([&](std::string_view chunk) {
       bytes += chunk;
       return Status();
@@ -158,10 +179,21 @@ class SimCluster {
     store_.Attach(consensus_);
   }
 
-  void Commit(const model::Command& command) {
-    store_.ExecuteOwn(
-        command, [](const Result<store::Executed>& done) { CHECK(done && done->outcome.ok()); });
+  Result<store::Executed> Execute(const model::Command& command) {
+    Result<store::Executed> result = Fail(ErrorCode::kNotLeader, "no server leads");
+    store_.ExecuteOwn(command, [&](const Result<store::Executed>& done) { result = done; });
     consensus_->Run();
+    if (result && !result->outcome.ok()) return Fail(ErrorCode::kRejected, result->outcome.error);
+    return result;
+  }
+
+  Result<store::Executed> ExecuteOrDie(const model::Command& command) {
+    if (!world_.random().Chance(death_at_commit)) return Execute(command);
+    if (world_.random().Chance(0.5)) static_cast<void>(Execute(command));
+    world_.trace().Add("the leader dies at " + std::string(Name(command)), {});
+    EndServer(leader_);
+    Depose();
+    return Fail(ErrorCode::kClosed, "the server has died");
   }
 
   void Every(Duration period, Task task) {
@@ -172,18 +204,20 @@ class SimCluster {
 
   /// A write with consistency `one`. As on a real node, it does not overtake queued points.
   void Write() {
-    if (shards.empty()) return;
+    if (shards.empty() || round_ == Points().size()) return;
     Host& sender = hosts[world_.random().Below(hosts.size())];
     if (!TakesWrites(sender) || !ReadinessOf(sender).gets_clients()) return;
     for (auto& [id, shard] : shards) {
+      if (!shard.takes_writes) continue;
       for (Host* owner : shard.owners) {
         const std::pair key(owner->id, id);
         if (TakesWrites(*owner) &&
-            !(sender.queues.contains(key) && sender.queues[key].points.any())) {
-          owner->copies[id].set(round_);
+            !(sender.queues.contains(key) && sender.queues[key].points.any()) &&
+            owner->disk.Write(id, Points().set(round_), world_.clock().WallNow())) {
           shard.acknowledged.set(round_);
           continue;
         }
+        if (owner == &sender) continue;  // A node queues nothing for its own copy.
         Handoff& queue = sender.queues[key];
         queue.points.set(round_);
         queue.counters.bytes_written += kPointBytes;
@@ -198,28 +232,12 @@ class SimCluster {
     std::erase_if(sender.queues, [](const auto& each) { return each.second.points.none(); });
     for (auto& [key, queue] : sender.queues) {
       Host& target = HostOf(key.first);
-      ++(TakesWrites(target) ? queue.counters.succeeded : queue.counters.failed);
-      if (!TakesWrites(target)) continue;
-      queue.counters.bytes_read += queue.points.count() * kPointBytes;
-      target.copies[key.second] |= std::exchange(queue.points, {});
-    }
-  }
-
-  void MarkDisks() {
-    if (leader_ == 0) return;
-    server::Census& census = running_.at(leader_)->census();
-    const auto report = census.report();
-    for (const server::DataNodeReport& node : report->nodes) {
-      Host& host = HostOf(node.node.id);
-      if (host.marker != 0 || !host.answers() || !node.is_listed() ||
-          census.AbsenceSince(node) >= server::Certainty::kSuspected)
-        continue;
-      const std::uint64_t recorded = server::RecordedEpoch(*metadata(), host.id);
-      if (recorded != 0 && !server::HasUnrecordedDisk(*metadata(), node)) continue;
-      host.marker = server::NextEpoch(recorded, world_.random().Next());
-      Commit(model::RecordDisk{host.id, recorded, host.marker,
-                               recorded == 0 ? model::DiskKind::kSame : model::DiskKind::kNew});
-      if (recorded != 0) return static_cast<void>(census.Refresh());
+      const bool is_delivered = TakesWrites(target) && target.disk.Write(key.second, queue.points,
+                                                                         world_.clock().WallNow());
+      ++(is_delivered ? queue.counters.succeeded : queue.counters.failed);
+      if (is_delivered) {
+        queue.counters.bytes_read += std::exchange(queue.points, {}).count() * kPointBytes;
+      }
     }
   }
 
@@ -228,7 +246,7 @@ class SimCluster {
       for (Host* owner : shard.owners) {
         if (leader_ == 0 || !TakesWrites(*owner)) continue;
         if (!model::DisksOf(*metadata()).IsDisplaced(id, owner->id)) continue;
-        owner->copies[id] = shard.acknowledged;
+        owner->disk.Write(id, shard.acknowledged, world_.clock().WallNow());
         Commit(model::SettleCopies{.job = {.disks_as_of = model::DisksAsOf(*metadata())},
                                    .sound = {{id, owner->id}}});
       }
@@ -236,6 +254,7 @@ class SimCluster {
   }
 
   SimWorld& world_;
+  const Settings settings_;
   SimHttp http_;
   store::Store store_{{}, world_.clock(), world_.random()};
   std::shared_ptr<SingleNodeConsensus> consensus_;

@@ -7,7 +7,6 @@
 // Layer: testing/sim.
 #pragma once
 
-#include <bitset>
 #include <cstdint>
 #include <list>
 #include <map>
@@ -17,20 +16,20 @@
 #include <utility>
 #include <vector>
 
+#include <algorithm>
+#include <deque>
 #include "base/check.h"
 #include "base/os/waiting.h"
 #include "datanode/handoff.h"
 #include "gateway/verdict_poller.h"
 #include "testing/faulty_file_system.h"
+#include "testing/sim/absences/disk.h"
 #include "testing/sim/http.h"
 
 namespace almanac::testing::sim::absences {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-/// Each round of writes adds the point with its number to every shard.
-using Points = std::bitset<1024>;
 
 inline constexpr Endpoint kServers = 3;
 
@@ -59,9 +58,8 @@ class Host {
   }
 
   NodeId id{};  ///< 0 before add-data.
-  std::map<ShardId, Points> copies;
+  Disk disk;
   std::map<std::pair<NodeId, ShardId>, Handoff> queues;
-  std::uint64_t marker = 0;
   bool has_failed_reading = false;  ///< It did not answer the last request for its statistics.
 
   [[nodiscard]] const std::string& name() const { return config_.hostname; }
@@ -77,9 +75,6 @@ class Host {
   [[nodiscard]] std::shared_ptr<const bool> closing() const { return closing_; }
   [[nodiscard]] std::string gateway_start() const { return gateway_->gate.start(); }
   [[nodiscard]] bool has_spent_its_wait() const { return gateway_->gate.wait_end().has_value(); }
-  [[nodiscard]] Points PointsOf(ShardId shard) const {
-    return copies.contains(shard) ? copies.at(shard) : Points();
-  }
 
   /// Blocks as a call to that address does. kUnavailable means that the port has refused it.
   [[nodiscard]] Status Reach(const std::string& address, Duration patience) const {
@@ -104,6 +99,7 @@ class Host {
   /// Returns when the node answers.
   void StartNode() {
     started_ = world_.clock().WallNow();
+    disk.Open();
     for (auto& [key, queue] : queues) queue.counters = {.disk_bytes = queue.counters.disk_bytes};
     SetProcess(Process::kListening);
     SleepFor(world_.clock(), Between(world_.random(), milliseconds(100), milliseconds(900)));
@@ -195,5 +191,9 @@ class Host {
   std::list<GatewayProcess> gateways_;  ///< Ended ones stay, because queued events refer to them.
   GatewayProcess* gateway_ = nullptr;
 };
+
+inline Host& HostAt(std::deque<Host>& hosts, const std::string& address) {
+  return *std::ranges::find(hosts, address.substr(0, address.find(':')), &Host::name);
+}
 
 }  // namespace almanac::testing::sim::absences

@@ -61,15 +61,14 @@ class Scenario {
     const bool ends_node = !keeps_connections && absence != kGatewayRestart;
     const bool is_silent =
         keeps_connections && (time < kUnnoticedAbsence || host.has_spent_its_wait());
-    client_.NoteFault(host, is_silent || (absence >= kEmptyDisk && host.marker == 0));
+    client_.NoteFault(host, is_silent || (absence >= kEmptyDisk && !cluster_.IsMarked(host)));
     host.SetPaused(absence == kPause);
     host.SetCut(loses_power || absence == kNoNetwork);
     if (ends_gateway) host.EndGateway();
     if (ends_node) host.EndNode();
     if (absence >= kEmptyDisk) {
-      if (host.marker == 0) client_.NoteUnmarkedLoss(host);
-      host.copies.clear();
-      host.marker = 0;
+      if (server::RecordedEpoch(*cluster_.metadata(), host.id) == 0) client_.NoteUnmarkedLoss(host);
+      host.disk = {};
     }
     if (absence == kReinstalled) host.Detach();
     Wait(time);

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// One process of a meta server, reduced to the production census and desk of verdicts, with its
-// calls to the modelled hosts.
+// One process of a meta server, with its calls to the modelled hosts. It has the production census,
+// desk of verdicts, watch of returns, and verifier with its ledger.
 //
 // Layer: testing/sim.
 #pragma once
@@ -17,41 +17,85 @@
 #include <boost/json.hpp>
 
 #include "base/numbers.h"
-#include "datanode/marker.h"
 #include "http/form.h"
 #include "server/fitness/standing.h"
 #include "server/gateways/verdict_desk.h"
-#include "testing/sim/absences/host.h"
+#include "server/shards/verify/verifier.h"
+#include "testing/sim/absences/disk_calls.h"
 
 namespace almanac::testing::sim::absences {
 
-inline constexpr std::uint64_t kPointBytes = 64;
+struct Settings {
+  bool reads_statistics = true;
+  bool verifies = true;
+  model::FeatureLevel level = model::kSupportedLevel;
+};
 
-class Server final : public datanode::NodeCalls {
+/// What the servers have in common.
+struct ServerEnvironment {
+  SimWorld& world;
+  store::Store& store;
+  const server::AnnouncementTable& announcements;
+  std::deque<Host>& hosts;
+  Settings settings;
+  std::function<Result<store::Executed>(const model::Command&)> execute;
+};
+
+class Server final : public datanode::NodeCalls, public server::JobStore {
  public:
-  Server(const Clock& clock, store::Store& store, const server::AnnouncementTable& announcements,
-         std::deque<Host>& hosts, const std::function<server::CensusRole()>& role)
-      : clock_(clock),
-        hosts_(hosts),
-        role_(role),
-        observer_(clock, *this,
-                  [&store] { return server::AddressesOfDataNodes(*store.view()->cluster); }),
-        census_({.store = store,
-                 .announcements = announcements,
+  Server(ServerEnvironment environment, std::function<server::CensusRole()> role)
+      : env_(std::move(environment)),
+        clock_(env_.world.clock()),
+        role_(std::move(role)),
+        observer_(clock_, *this, [this] { return server::AddressesOfDataNodes(*cluster()); }),
+        census_({.store = env_.store,
+                 .announcements = env_.announcements,
                  .nodes = observer_,
                  .ping = [this](const std::string& address) { return Ping(address); },
-                 .clock = clock,
+                 .clock = clock_,
                  .tally = server::fitness::UpdateTally,
-                 .role = role,
-                 .watches_activity = true}),
-        desk_(store, census_, clock) {}
+                 .role = [this] { return role_(); },
+                 .watches_activity = env_.settings.reads_statistics}),
+        desk_(env_.store, census_, clock_),
+        returns_(/*refills=*/false,
+                 {*this, census_, observer_, CallsTo(env_.hosts), clock_, env_.world.random()}),
+        comparisons_(env_.hosts),
+        verifier_(ConfigOf(env_.settings),
+                  {*this, comparisons_, comparisons_, clock_, [this] { return census_.report(); },
+                   [this] { census_.Hurry(); },
+                   [this](Instant since, bool is_urgent) {
+                     using enum server::Urgency;
+                     return census_.RefreshActivity(since, is_urgent ? kAtOnce : kSparing);
+                   }}) {}
+
+  [[nodiscard]] std::shared_ptr<const model::Cluster> cluster() const override {
+    return env_.store.view()->cluster;
+  }
+  [[nodiscard]] std::optional<Term> leading_term() const override {
+    if (role_() != server::CensusRole::kLeader) return std::nullopt;
+    return env_.store.consensus()->leadership().term;
+  }
+  Result<store::Executed> Execute(const model::Command& command) override {
+    SleepFor(clock_, Between(env_.world.random(), {}, milliseconds(50)));
+    if (!leading_term()) return Fail(ErrorCode::kNotLeader, "this server does not lead");
+    return env_.execute(command);
+  }
 
   [[nodiscard]] server::Census& census() { return census_; }
   void Tick() {
     census_.Tick();
     desk_.Tick();
+    returns_.Tick();
+    verifier_.Tick();
+  }
+  /// Its running calls still end, but it commits nothing more.
+  void Kill() {
+    role_ = [] { return server::CensusRole::kOutdated; };
+    verifier_.Tick();
   }
   void Stop() {
+    verifier_.Stop();
+    returns_.Stop();
     desk_.Stop();
     census_.Stop();
   }
@@ -78,14 +122,7 @@ class Server final : public datanode::NodeCalls {
   Result<datanode::HeldShards> List(const std::string& address, Duration patience,
                                     const std::stop_token& /*stop*/) override {
     const Host& host = HostAt(address);
-    return host.Reach(address, patience).map([&] {
-      datanode::HeldShards held;
-      for (const auto& [shard, points] : host.copies) {
-        held[shard].size_bytes = points.count() * kPointBytes;
-      }
-      if (host.marker != 0) held[datanode::MarkerOf(host.marker)].size_bytes = kPointBytes;
-      return held;
-    });
+    return host.Reach(address, patience).map([&] { return host.disk.List(); });
   }
 
   datanode::NodeStatistics Read(const std::string& address, Duration patience,
@@ -94,7 +131,7 @@ class Server final : public datanode::NodeCalls {
     Host& host = HostAt(address);
     host.has_failed_reading = !host.Reach(address, patience) || !host.is_attached();
     if (host.has_failed_reading) return {{State::kUnreachable, {}, "no response"}};
-    datanode::NodeStatistics statistics{{State::kListed, {}, ""}};
+    datanode::NodeStatistics statistics{{State::kListed, {}, ""}, host.disk.Count()};
     statistics.clock = clock_.WallNow();
     statistics.started = host.started();
     for (const auto& [key, queue] : host.queues) statistics.handoff.queues[key] = queue.counters;
@@ -120,6 +157,12 @@ class Server final : public datanode::NodeCalls {
     const std::shared_ptr<const bool> is_closed_;
   };
 
+  static server::ShardsConfig ConfigOf(const Settings& settings) {
+    server::ShardsConfig config;
+    if (!settings.verifies) config.verify_interval = Duration::zero();
+    return config;
+  }
+
   static std::string JsonOf(const server::ReadVerdict& verdict) {
     const auto list = [](const std::vector<ShardId>& shards) {
       boost::json::array numbers;
@@ -132,7 +175,7 @@ class Server final : public datanode::NodeCalls {
   }
 
   [[nodiscard]] Host& HostAt(const std::string& address) const {
-    return *std::ranges::find(hosts_, address.substr(0, address.find(':')), &Host::name);
+    return absences::HostAt(env_.hosts, address);
   }
 
   [[nodiscard]] datanode::PingResult Ping(const std::string& address) const {
@@ -144,12 +187,15 @@ class Server final : public datanode::NodeCalls {
     return {datanode::Pong{!host.is_attached(), ParseUnsigned(host.gateway_start())}};
   }
 
+  const ServerEnvironment env_;
   const Clock& clock_;
-  std::deque<Host>& hosts_;
-  const std::function<server::CensusRole()> role_;
+  std::function<server::CensusRole()> role_;
   datanode::NodeObserver observer_;
   server::Census census_;
   server::VerdictDesk desk_;
+  server::ReturnWatch returns_;
+  Comparisons comparisons_;
+  server::Verifier verifier_;
 };
 
 }  // namespace almanac::testing::sim::absences

@@ -1,0 +1,104 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Checks the record of copies against what has really happened:
+//
+//   - A copy that no fault has harmed never costs its node the clients, nor counts as unreadable.
+//   - While a harmed copy lacks points, no committed doubt about it ends, and every leader obeys
+//   it.
+//
+// Layer: testing/sim.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "testing/sim/absences/client.h"
+
+namespace almanac::testing::sim::absences {
+
+class DoubtChecker {
+ public:
+  DoubtChecker(SimWorld& world, SimCluster& cluster, Counts& counts)
+      : world_(world), cluster_(cluster), counts_(counts) {}
+
+  /// Call it just before the fault.
+  void NoteHarm(const Host& host, ShardId shard) {
+    harms_[{shard, host.id}] = {host.disk.PointsOf(shard)};
+  }
+
+  /// What the leader says of the copy, including kDamaged. There must be a leader.
+  [[nodiscard]] server::fitness::Conditions ConditionsOf(const Host& host, ShardId shard) const {
+    const auto report = cluster_.report();
+    const auto metadata = cluster_.metadata();
+    const server::fitness::Judge judge({*report, *metadata, world_.clock().WallNow()});
+    const server::fitness::JudgedShard judged = judge.OfShard(shard);
+    const server::fitness::JudgedCopy* copy = judged.Find(host.id);
+    if (copy == nullptr) return {Condition::kUnlisted};
+    return copy->is_damaged ? copy->conditions.With({Condition::kDamaged}) : copy->conditions;
+  }
+
+  void Check() {
+    for (const auto& [id, shard] : cluster_.shards) {
+      for (const Host* owner : shard.owners) {
+        const auto harm = harms_.find({id, owner->id});
+        if (harm != harms_.end()) {
+          CheckHarmed(*owner, id, harm->second);
+        } else if (cluster_.leader() != 0) {
+          ++counts_["a healthy copy was judged"];
+          Expect(!IsBlamed(*owner, id), *owner, "is healthy, but counts as damaged");
+        }
+      }
+    }
+  }
+
+  void Expect(bool holds, const Host& host, const std::string& otherwise) {
+    if (!holds) world_.Violation(host.name() + " " + otherwise);
+  }
+
+ private:
+  using Condition = server::fitness::Condition;
+
+  struct Harm {
+    Points lost;
+    bool was_doubted = false;
+    bool was_certain = false;
+  };
+
+  [[nodiscard]] bool IsBlamed(const Host& host, ShardId shard) const {
+    const server::fitness::Conditions is = ConditionsOf(host, shard);
+    return is.Has(Condition::kUnreadable) ||
+           (is.Has(Condition::kDamaged) && cluster_.ReadinessOf(host).bar == Condition::kDamaged);
+  }
+
+  void CheckHarmed(const Host& host, ShardId shard, Harm& harm) {
+    if ((harm.lost & cluster_.shards.at(shard).acknowledged & ~host.disk.PointsOf(shard)).none())
+      return;
+    const auto metadata = cluster_.metadata();
+    const model::Observations& record = model::ObservationsOf(*metadata);
+    const model::ShardNote* note = record.notes.Find(shard);
+    const model::CopyState state = StateOfCopy(record.copies, shard, host.id);
+    const bool is_doubted = !state.doubts.empty() ||
+                            (note != nullptr && std::ranges::count(note->missed_by, host.id) > 0);
+    const bool is_certain =
+        !state.doubts.empty() && state.doubts.back().cause >= model::DoubtCause::kUnopened;
+    Expect(is_doubted || !harm.was_doubted, host, "lacks points, but its doubt has ended");
+    Expect(is_certain || !harm.was_certain, host, "lacks points, but is only suspected again");
+    harm = {harm.lost, is_doubted, is_certain};
+    if (!is_doubted || cluster_.leader() == 0) return;
+    ++counts_["a committed doubt was judged"];
+    const server::fitness::Conditions is = ConditionsOf(host, shard);
+    Expect(!IsFit(is, server::fitness::Purpose::kStandIn), host, "may stand in despite its doubt");
+    Expect(!is_certain || is.HasAny({Condition::kDamaged, Condition::kUnlisted}), host,
+           "does not count as damaged, despite its doubt");
+  }
+
+  SimWorld& world_;
+  SimCluster& cluster_;
+  Counts& counts_;
+  std::map<std::pair<ShardId, NodeId>, Harm> harms_;
+};
+
+}  // namespace almanac::testing::sim::absences
