@@ -38,7 +38,7 @@ _SUBJECTS = {
     "jobs": "moves|job|no_loss|rebalance|planner|strays|outdated|stuck|transfers|delete|merge|unreachable",
     "answers": "answers|gateway|placement",
     "reboots": "reboot|maintenance|catching_up|return|continuous|former_holders|missed_writes",
-    "status": "status|verification|busy_shards|ordinary_life|advice|unfit",
+    "status": "status|verification|busy_shards|ordinary_life|advice|unfit|nodes_doubts",
     "matrix": "matrix",
     "other": "",
 }
