@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""File systems of their own for servers under test: ext4 that loses power, small ones that fill up.
+"""File systems of their own for servers under test: ext4 or xfs that loses power, small ones that fill up.
 
 All mounts live in a mount namespace that the test's process enters first: nobody else sees them, and they are gone with
 the last process in it, however it ends.
@@ -16,7 +16,7 @@ import tempfile
 import time
 
 IN_NAMESPACE = "ALMANAC_PRIVATE_MOUNTS"
-EXT4_IOC_SHUTDOWN = 0x8004587D
+EXT4_IOC_SHUTDOWN = 0x8004587D   # XFS_IOC_GOINGDOWN has the same number and flags.
 NO_LOG_FLUSH = 2
 BALLAST = "ballast"
 
@@ -106,25 +106,40 @@ class Tmpfs(Mount):
         self.is_mounted = True
 
 
-class Ext4(Mount):
-    """ext4 in an image file, which lies in `image_dir`."""
+class Image(Mount):
+    """A file system in an image file, which lies in `image_dir`."""
+
+    #: The command that formats the image.
+    MKFS = ()
 
     def __init__(self, where, megabytes, image_dir):
         super().__init__(where)
-        handle, self.image = tempfile.mkstemp(suffix=".ext4", dir=image_dir)
+        handle, self.image = tempfile.mkstemp(suffix=".image", dir=image_dir)
         os.ftruncate(handle, megabytes << 20)
         os.close(handle)
-        run("mkfs.ext4", "-q", "-F", "-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0", self.image)
+        run(*self.MKFS, self.image)
         self.mount()
 
     def mount(self):
         run("mount", "-o", "loop", self.image, self.where)
         self.is_mounted = True
 
+    def holds(self, descriptor):
+        """Whether the open file is on a loop device whose backing file is this image."""
+        device = os.fstat(descriptor).st_dev
+        try:
+            with open("/sys/dev/block/%d:%d/loop/backing_file" % (os.major(device), os.minor(device)), "rb") as f:
+                return os.path.samefile(f.read().rstrip(b"\n"), self.image)
+        except FileNotFoundError:
+            return False
+
     def cut_power(self):
         """From now on nothing reaches the disk, not even the journal; whoever writes gets an error."""
         directory = os.open(self.where, os.O_RDONLY | os.O_DIRECTORY)
         try:
+            # Without the mount, the call would shut down the file system that has the mount point.
+            if not self.holds(directory):
+                raise RuntimeError("refusing to shut down %s: it is not a mount of %s" % (self.where, self.image))
             fcntl.ioctl(directory, EXT4_IOC_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
         except OSError as e:
             raise Unavailable("EXT4_IOC_SHUTDOWN on %s: %s" % (self.where, e)) from e
@@ -139,6 +154,16 @@ class Ext4(Mount):
     def __exit__(self, *_):
         self.unmount()
         os.unlink(self.image)
+
+
+class Ext4(Image):
+    MKFS = ("mkfs.ext4", "-q", "-F", "-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0")
+
+
+class Xfs(Image):
+    """It needs more than 300 megabytes."""
+
+    MKFS = ("mkfs.xfs", "-q")
 
 
 class LateExt4(Ext4):
