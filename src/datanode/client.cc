@@ -279,8 +279,8 @@ Status Client::Write(const std::string& address, const dn::WriteShardRequest& re
   if (says(kFailedToOpenText)) {
     return Fail(ErrorCode::kInvalid,
                 "data node " + address +
-                    ": the copy failed to open; stop that node, move the shard's data and WAL "
-                    "directories away, start it, and repeat the command");
+                    ": the copy failed to open; stop that node, repair the copy as "
+                    "docs/replicas.md#damaged-files describes, and repeat the command");
   }
   ErrorCode code = says(kPartialWriteText) ? ErrorCode::kExhausted : ErrorCode::kRejected;
   if (says(kTypeConflictText)) code = ErrorCode::kInvalid;

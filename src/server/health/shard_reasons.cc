@@ -28,6 +28,9 @@ constexpr std::size_t kLeftCopiesPerCommand = 200;
 constexpr std::size_t kLostDatabasesNamed = 3;
 /// A DROP that a node misses deletes the other nodes' files, and leaves the metadata unchanged.
 constexpr const char* kRepeatDrop = "if a DROP has failed, repeat it while all nodes run; ";
+/// A power cut can empty an index's MANIFEST. An intact shard then looks lost, and a disk old.
+constexpr const char* kRepairFirst =
+    "after a power cut, first repair the node as docs/power_cuts.md describes; ";
 
 /// "; down: a:8088, b:8088", or nothing. The same with "refused" for those that cannot start.
 std::string DownNodesText(const CensusReport& report, bool are_refused) {
@@ -102,7 +105,8 @@ HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node
   if (!IsOnOldDisk(report, node)) return reason;
   const std::string& address = node.node.tcp_address;
   reason.advice =
-      "the node has returned with an old disk; if points were deleted since that disk was in use, "
+      "the node has returned with an old disk; " + std::string(kRepairFirst) +
+      "if points were deleted since that disk was in use, "
       "delete these copies; merge them only if the owners have lost points; when that job "
       "has ended, run heal";
   reason.commands.resize(1);
@@ -162,7 +166,8 @@ void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
       nodes.push_back(report.Find(id)->node.tcp_address);
     }
     reason->text += OtherDisksText(nodes);
-    reason->advice = "refill those nodes from the other owners; an old disk is never merged";
+    reason->advice = std::string(kRepairFirst) +
+                     "refill those nodes from the other owners; an old disk is never merged";
   } else {
     if (const std::vector<std::string> old = NodesWithOldStrays(report); !old.empty()) {
       reason->advice = "first delete or merge the stray copies on the old disk of " +
@@ -227,7 +232,7 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   const ShardTally& tally = *report.shards;
   std::vector<HealthReason> reasons;
   const auto add = [&](std::size_t count, const char* code, const std::string& what,
-                       const char* advice, const char* command = nullptr) {
+                       const std::string& advice, const char* command = nullptr) {
     if (count == 0) return;
     reasons.push_back({Verdict::kDegraded,
                        code,
@@ -244,9 +249,10 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
       first_step != nullptr ? first_step
       : tally.unavailable > 0 && MayOwnerReturn(report)
           ? "start the owners, or check their logs for shards that failed to open"
-          : "start the owners, or check their logs for shards that failed to open; if "
-            "the files are lost, restore the points from a backup, or accept the loss "
-            "with give-up-shards or remove-shard -force");
+          : "start the owners, or check their logs for shards that failed to open; " +
+                std::string(kRepairFirst) +
+                "if the files are lost, restore the points from a backup, or accept the loss "
+                "with give-up-shards or remove-shard -force");
   if (const std::vector<std::string> rescues = RescueCommands(report); !rescues.empty()) {
     HealthReason& unavailable = reasons.back();
     std::ranges::copy(rescues, std::back_inserter(unavailable.commands));
@@ -319,7 +325,7 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
       "the files of " + NameShards(lost) + " (" +
           NameList("database", databases, kLostDatabasesNamed) +
           ") are gone from every owner, or fail to open" + disks,
-      way_back +
+      kRepairFirst + way_back +
           "otherwise merge the points from a backup or another node's copy, and then give the "
           "shards up, which ends this report"};
   reason.hides_points = true;

@@ -32,7 +32,7 @@ class UnfitNodes(gateway_kit.GatewayCase):
         return reason == "incomplete"
 
     def assert_barred_until_healed(self, damaged, sound):
-        self.assertIn("move the shard's data and WAL directories away", self.assert_ends(self.start("heal"), "refused"))
+        self.assertIn("docs/replicas.md#damaged-files", self.assert_ends(self.start("heal"), "refused"))
         disk_kit.restart(damaged, lambda: damaged.lose_shards(DATABASE))
         pc.wait_for("the node is barred again", lambda: self.is_barred(damaged), 60, 0.02)
         volume_kit.write_to_all(sound, range(4000, 4050))   # This creates the copy again.

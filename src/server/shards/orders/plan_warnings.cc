@@ -103,8 +103,8 @@ void RefuseMoveOfLostShard(const model::Cluster& cluster, const CensusReport& ce
   plan->after = plan->before;
   plan->refusals.push_back(
       {shard,
-       "it is lost: its files are gone from every owner, or fail to open; put them back, or "
-       "accept the loss with `give-up-shards " +
+       "it is lost: its files are gone from every owner, or fail to open; after a power cut, see "
+       "docs/power_cuts.md; otherwise put them back, or accept the loss with `give-up-shards " +
            std::to_string(shard.value()) + "`"});
 }
 
