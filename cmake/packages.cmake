@@ -87,6 +87,9 @@ install(SCRIPT ${CMAKE_BINARY_DIR}/bundle/install_backup_timer.cmake COMPONENT t
 # With the tool, because docs/production.md fills them in on a host that runs no server.
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/conf/examples DESTINATION share/almanac COMPONENT tool)
 install(FILES ${CMAKE_SOURCE_DIR}/deploy/haproxy.cfg DESTINATION share/almanac/examples COMPONENT tool)
+# The script is in the chart's folder, because Helm reads no file outside it.
+set(repair_script ${CMAKE_SOURCE_DIR}/deploy/helm/almanac/files/repair.sh)
+install(PROGRAMS ${repair_script} DESTINATION share/almanac/examples RENAME influxd-repair COMPONENT tool)
 install(FILES ${CMAKE_BINARY_DIR}/bin/influxd_ctl DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tool)
 install(FILES ${CMAKE_BINARY_DIR}/share/influxd-ctl.1.gz ${CMAKE_BINARY_DIR}/share/influxd_ctl.1.gz
         DESTINATION share/man/man1 COMPONENT tool)
@@ -100,7 +103,8 @@ install(PROGRAMS ${CMAKE_SOURCE_DIR}/packaging/gateway-redirect DESTINATION libe
 configure_file(${CMAKE_SOURCE_DIR}/packaging/install_gateway.cmake.in ${CMAKE_BINARY_DIR}/bundle/install_gateway.cmake @ONLY)
 install(SCRIPT ${CMAKE_BINARY_DIR}/bundle/install_gateway.cmake COMPONENT gateway)
 install(FILES ${CMAKE_SOURCE_DIR}/docs/gateway.md ${CMAKE_SOURCE_DIR}/docs/gateway_setup.md
-        DESTINATION share/doc/almanac-gateway COMPONENT gateway)
+        ${CMAKE_SOURCE_DIR}/docs/power_cuts.md DESTINATION share/doc/almanac-gateway COMPONENT gateway)
+install(PROGRAMS ${repair_script} DESTINATION libexec/almanac RENAME influxd-repair COMPONENT gateway)
 
 install(FILES ${CMAKE_BINARY_DIR}/bundle/libalmanac.a DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/include/almanac DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client)

@@ -57,7 +57,9 @@ x-data-environment: &data-environment
 x-data: &data
   <<: *container
   image: ${ALMANAC_DATA_IMAGE:-docker.io/chengshiwen/influxdb:1.8.11-c1.2.0-data}
-  entrypoint: [/usr/bin/influxd, run, -config, /dev/null]
+  # The script removes the files that a power cut has left empty. See docs/power_cuts.md.
+  entrypoint: [/bin/sh, -c, 'trap "exit 143" TERM; bash /run/repair.sh; exec "$$0" "$$@"',
+               /usr/bin/influxd, run, -config, /dev/null]
   stop_grace_period: 60s
   tmpfs: [/tmp]
   healthcheck:
@@ -92,14 +94,14 @@ services:
       <<: *data-environment
       INFLUXDB_HOSTNAME: data-1
     ports: ["127.0.0.1:8086:8086"]
-    volumes: ["data-1:/var/lib/influxdb"]
+    volumes: ["data-1:/var/lib/influxdb", "./helm/almanac/files/repair.sh:/run/repair.sh:ro,z"]
   data-2:
     <<: *data
     environment:
       <<: *data-environment
       INFLUXDB_HOSTNAME: data-2
     ports: ["127.0.0.1:8186:8086"]
-    volumes: ["data-2:/var/lib/influxdb"]
+    volumes: ["data-2:/var/lib/influxdb", "./helm/almanac/files/repair.sh:/run/repair.sh:ro,z"]
   # Creates the first admin and adds the data nodes. It then idles, because `up --wait` fails if a container exits.
   setup:
     <<: *container

@@ -18,5 +18,9 @@ almanac_package_test(plain_manifests_test "real-nodes;long" 1200 installed_test.
 almanac_package_test(chart_routine_test "real-nodes;long" 2400 routine_test.py Routine.test_with_helm)
 almanac_package_test(chart_gateways_test "real-nodes;long" 1500 routine_test.py Routine.test_gateways_go_in_and_out)
 almanac_package_test(chart_losses_test "real-nodes;long" 1200 routine_test.py Routine.test_lost_volume_and_lost_meta_servers)
+almanac_package_test(chart_repair_test "real-nodes;long" 900 routine_test.py Routine.test_files_that_a_power_cut_has_emptied)
 almanac_package_test(chart_by_hand_test "real-nodes;long" 1500 routine_test.py Routine.test_with_rendered_manifests)
 almanac_package_test(compose_test "real-nodes;long" 900 compose_test.py)
+
+add_test(NAME repair_script_test COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/repair_test.py)
+set_tests_properties(repair_script_test PROPERTIES LABELS unit TIMEOUT 120)

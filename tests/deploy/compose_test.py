@@ -66,6 +66,8 @@ class Compose(unittest.TestCase):
             self.compose("up", "--detach", "--wait")
             first.write_points()
             self.assertEqual(kit.Client(first.address).post("/query", q="SHOW DATABASES")[0], 401)
+            # As after a power cut. Without the repair script, the node would not start again.
+            self.engine.call("exec", "almanac-data-2-1", "truncate", "-s0", "/var/lib/influxdb/meta/client.json")
             self.compose("down")
             self.compose("up", "--detach", "--wait")
             self.assertEqual([first.count(), second.count()], [100, 100])

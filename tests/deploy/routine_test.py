@@ -110,6 +110,17 @@ class Routine(release.Case):
             self.assert_stays("the data pods are ready", lambda: len(self.cluster.ready("db-data")) == 3, 20)
         self.assert_nothing_lost(3)
 
+    def test_files_that_a_power_cut_has_emptied(self):
+        self.helm("install", *release.HASTY, "data.env.INFLUXDB_DATA_INDEX_VERSION=tsi1")
+        self.client().write_points()
+        self.kubectl("exec", "db-data-1", "-c", "data", "--", "sh", "-ec",
+                     "cd /var/lib/influxdb; truncate -s0 meta/client.json data/*/*/*/index/*/MANIFEST")
+        self.kubectl("delete", "pod", "db-data-1")
+        self.until("the pod is ready", lambda: len(self.cluster.ready("db-data")) == 2, 300)
+        self.assertIn("removed /var/lib/influxdb/data/db/", self.kubectl("logs", "db-data-1", "-c", "data"))
+        self.assert_points(1)
+        self.assertEqual(json.loads(self.ctl("jobs", "-o", "json"))["jobs"], [], "nothing had to be refilled")
+
     def replace_a_volume(self):
         with self.traffic.step() as step:
             volume = self.cluster.volume("data-db-data-1")

@@ -7,6 +7,7 @@ if(NOT COMMAND almanac_package_test)
 endif()
 
 almanac_package_test(image_test "cluster;long" 900 image_test.py)
+almanac_package_test(systemd_repair_test "real-nodes;long" 900 repair_units_test.py)
 almanac_package_test(systemd_test "cluster;long" 900 systemd_test.py)
 almanac_package_test(gateway_hosts_test "real-nodes;long" 1500 gateway_hosts_test.py)
 almanac_package_test(production_test "real-nodes;long" 1200 production_test.py)

@@ -79,6 +79,7 @@ class Life(kit.SiteTest):
                          "influxd-ctl backup -verify /var/backups/influxdb")
         self.assertIn("1 rule files found", run("promtool", "check", "config", self.files / "prometheus.yml"))
         self.admin.shell("test -s /root/.ansible/collections/ansible_collections/almanac/cluster/docs/recovery.md")
+        self.hosts["db1"].shell("runuser -u influxdb -- test -x /usr/local/bin/influxd-repair")
         self.assert_gateways(*THREE.split())
 
     def refuse_mistakes(self):

@@ -156,6 +156,11 @@ class Disks(Case):
         found = {"disk": disk, "members": {}, "has_single_package": False}
         return " ".join([*checks.past_problems(found), *checks.stranger_problems(self.site(), {"d": found}, listed)])
 
+    def test_a_client_file_that_a_power_cut_has_emptied_counts_as_missing(self):
+        for content in (b"", bytes(60)):
+            (self.folder / "client.json").write_bytes(content)
+            self.assertEqual(survey.membership("data", {"meta.dir": str(self.folder)}), "")
+
     def test_each_remnant_of_a_single_node_is_refused_even_under_the_name_of_a_member(self):
         for path in ("influxdb.conf", "meta/meta.db", "data/db/rp/1", "wal/db/rp/1"):
             self.assertRegex(self.problems(path, listed=["d:8088"]), "single InfluxDB.*apt purge.*move_from_single")

@@ -15,6 +15,7 @@ CONFIGS = {"meta": "/etc/influxdb/influxdb-meta.conf", "data": "/etc/influxdb/in
 AUTHORITY = "/etc/influxdb/authority.pem"
 DATA_UNIT = "/etc/systemd/system/influxdb.service"
 DATA_PROGRAM = "/usr/local/bin/influxd"
+REPAIR_SCRIPT = "/usr/local/bin/influxd-repair"
 BALANCER_CONFIG = "/etc/haproxy/influxdb.cfg"
 #: Has a file for each service that has not been restarted since its files changed, so that a later run restarts it.
 PENDING = Path("/var/lib/almanac-ansible")

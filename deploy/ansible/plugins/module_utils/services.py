@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from . import configs, disks
-from .common import (AUTHORITY, CONFIGS, DATA_PROGRAM, DATA_UNIT, PENDING, Failure, Json, attempt, erase, has_package,
-                     install_packages, journal, read, run, wait_until, write)
+from .common import (AUTHORITY, CONFIGS, DATA_PROGRAM, DATA_UNIT, PENDING, REPAIR_SCRIPT, Failure, Json, attempt, erase,
+                     has_package, install_packages, journal, read, run, wait_until, write)
 from .survey import UNITS, is_running, membership, settings_of, unit_property
 
 GATEWAY = "influxd-gateway.service"
@@ -116,7 +116,8 @@ class Service:
                     write(PENDING / name, "")
             if path in CONFIGS.values() and configs.is_edited(read(path)):
                 write(path + ".before-ansible", read(path))
-            write(path, self.wanted["files"][path], 0o644 if path.startswith("/etc/systemd/") else 0o640, "influxdb")
+            mode = 0o755 if path == REPAIR_SCRIPT else 0o644 if path.startswith("/etc/systemd/") else 0o640
+            write(path, self.wanted["files"][path], mode, "influxdb")
         for path, text in self.wanted.get("deferred_files", {}).items():
             write(path, text, 0o644)
         run("systemctl", "daemon-reload")

@@ -34,7 +34,8 @@ def membership(service: str, settings: Json) -> str:
     """Empty unless the service has joined a cluster. For a server of Almanac, it is the cluster's id."""
     folder = Path((disks.DEFAULTS | settings)["meta.dir"])
     if service == "data":
-        return "joined" if json.loads(read(folder / "client.json") or "{}").get("MetaServers") else ""
+        # A power cut can leave only zero bytes in the file.
+        return "joined" if json.loads(read(folder / "client.json").strip("\0") or "{}").get("MetaServers") else ""
     node = json.loads(read(folder / "node.json") or "{}")
     return node["group_id"] if node.get("state") == "member" else "joined" if (folder / "raft.db").exists() else ""
 

@@ -8,7 +8,8 @@ from pathlib import Path
 
 from ..module_utils import balancer as haproxy
 from ..module_utils import configs, disks
-from ..module_utils.common import AUTHORITY, BALANCER_CONFIG, CONFIGS, DATA_UNIT, Failure, Json, attempt, read, write
+from ..module_utils.common import (AUTHORITY, BALANCER_CONFIG, CONFIGS, DATA_UNIT, REPAIR_SCRIPT, Failure, Json,
+                                   attempt, read, write)
 from ..module_utils.services import digest
 from . import release
 from .site import Site, address, host_of
@@ -47,6 +48,8 @@ def node(site: Site, host: str, service: str) -> Json:
                     "packages": [release.package(packages[name]) for name in site.package_names(service)],
                     "folders": list(disks.directories(settings(site, host, service)).values())}
     if service == "data":
+        if script := read(EXAMPLES / Path(REPAIR_SCRIPT).name):  # Earlier releases have none.
+            files[REPAIR_SCRIPT] = script
         files[DATA_UNIT] = configs.stamped(example(site, "influxdb.service"))
         if site.options["gateways"]:
             files["/etc/systemd/system/influxd-gateway.service.d/almanac.conf"] = _GATEWAY_DROP_IN

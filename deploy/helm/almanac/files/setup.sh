@@ -59,6 +59,12 @@ create_metrics_user() {
 # add-data also succeeds for a known node that it cannot reach, so the node's own file decides.
 attach() { influxd-ctl add-data "$NODE_ADDRESS" && is_attached; }
 
+attach_if_listed() {
+  local nodes
+  nodes=$(influxd-ctl show -o json) || return
+  [[ $nodes != *"\"$NODE_ADDRESS\""* ]] || attach
+}
+
 is_up() { influxd-ctl show -v | grep -wF "$1" | grep -w up; }
 
 # A node with an empty volume joins by itself. One that was removed and has kept its volume does not.
@@ -81,6 +87,9 @@ join() {
     retry has_admin
     retry attach
     touch $added
+  elif ! grep -qs MetaServers "$volume/meta/client.json"; then
+    # A power cut has emptied the file. A node that has left the cluster keeps it, with an empty list.
+    retry attach_if_listed
   fi
   # A removed node has lost its label, and needs it if it is added again.
   is_attached || : >$added

@@ -69,7 +69,9 @@
       containers:
         - name: data
           {{- include "almanac.container" .Values.data | nindent 10 }}
-          command: [/usr/bin/influxd, run, -config, /dev/null]
+          # The script removes the files that a power cut has left empty. An init container would miss a restart.
+          command: [/bin/sh, -c, 'trap "exit 143" TERM; bash /run/setup/repair.sh; exec "$0" "$@"',
+                    /usr/bin/influxd, run, -config, /dev/null]
           env:
             {{- include "almanac.podNames" . | nindent 12 }}
             {{- include "almanac.fromSecret" (list . "INFLUXDB_META_META_INTERNAL_SHARED_SECRET" "internal-shared-secret") | nindent 12 }}
@@ -89,6 +91,7 @@
           volumeMounts:
             - {name: data, mountPath: /var/lib/influxdb}
             - {name: tmp, mountPath: /tmp}
+            - {name: setup, mountPath: /run/setup, readOnly: true}
             {{- include "almanac.tlsMount" . | nindent 12 }}
         {{- if $gateway.enabled }}
             - {name: hosts, mountPath: /etc/hosts, subPath: hosts, readOnly: true}

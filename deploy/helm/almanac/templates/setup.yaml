@@ -31,6 +31,8 @@ data:
   {{- end }}
   # For the gateways. It is not in their pods' template, so that a change of meta.replicas restarts no data node.
   meta-servers: {{ join "," $servers | quote }}
+  repair.sh: |
+    {{- .Files.Get "files/repair.sh" | nindent 4 }}
   setup.sh: |
     {{- .Files.Get "files/setup.sh" | nindent 4 }}
 ---
