@@ -34,7 +34,7 @@ class Part:
 #: The scenarios with real data nodes. Each subject is one part.
 _SUBJECTS = {
     "backups": "backup|bucket|restore|rebuild",
-    "disks": "disk|emptied|refill|struck|lost_shards|fault_sweep|hidden|index",
+    "disks": "disk|emptied|refill|struck|lost_shards|fault_sweep|hidden|index|power_cut",
     "jobs": "moves|job|no_loss|rebalance|planner|strays|outdated|stuck|transfers|delete|merge|unreachable",
     "answers": "answers|gateway|placement",
     "reboots": "reboot|maintenance|catching_up|return|continuous|former_holders|missed_writes",

@@ -75,6 +75,10 @@ almanac_data_node_test(node_faults_test 180 long)
 almanac_data_node_test(refill_waits_test 900 long)
 almanac_data_node_test(struck_jobs_test 900 long)
 almanac_data_node_test(two_disks_test 600 long)
+almanac_scenario(power_kit_test power_cut_test 120 cluster Kit)
+# The fake has no tsi1 files.
+almanac_scenario(real_nodes_power_cut_ext4_test power_cut_test 1800 "real-nodes;long" --nodes real -k Ext4)
+almanac_scenario(real_nodes_power_cut_xfs_test power_cut_test 1800 "real-nodes;long" --nodes real -k Xfs)
 
 # jobs/
 # The fake cannot count a range of time.
