@@ -163,7 +163,8 @@ Status MetaServer::Parts::OpenNetwork() {
 }
 
 void MetaServer::Parts::ReadCertificateExpiry() {
-  const auto expiry = tls::EarliestExpiry(config.meta.https_certificate);
+  const auto expiry =
+      tls::EarliestExpiry(config.meta.https_certificate, config.meta.https_ca_certificate);
   if (expiry) certificate_expiry.store(*expiry);
 }
 

@@ -155,7 +155,13 @@ bool ShareAuthorities(ssl_ctx_st* context, const std::string& file, const std::s
     shared = {stamp, LoadStore(file, root)};
   }
   return shared.store != nullptr &&
-         SSL_CTX_set1_verify_cert_store(context, shared.store.get()) == 1;
+         SSL_CTX_set1_verify_cert_store(context, shared.store.get()) == 1 &&
+         SSL_CTX_set_app_data(context, shared.store.get()) == 1;
+}
+
+// The first releases of OpenSSL 3.0 have no accessor for a context's verification store.
+x509_store_st* SharedAuthoritiesOf(const ssl_ctx_st* context) {
+  return static_cast<X509_STORE*>(SSL_CTX_get_app_data(context));
 }
 
 }  // namespace almanac::tls

@@ -12,6 +12,7 @@
 #include "tls/settings.h"
 
 struct ssl_ctx_st;
+struct x509_store_st;
 
 namespace almanac::tls {
 
@@ -35,5 +36,8 @@ void RestrictClients(Policy policy);
 /// Thread-safe.
 [[nodiscard]] bool ShareAuthorities(ssl_ctx_st* context, const std::string& file,
                                     const std::string& root = "");
+
+/// What ShareAuthorities() has given to the context, or null. It lives as long as the context.
+[[nodiscard]] x509_store_st* SharedAuthoritiesOf(const ssl_ctx_st* context);
 
 }  // namespace almanac::tls

@@ -56,7 +56,7 @@ Status CheckAccepted(const tls::ServerContext& context, const server::Config& co
     if (Status named = context.CheckIsFor(address->host); !named) return named;
   }
   const std::string& file = config.meta.https_certificate;
-  const auto expiry = tls::EarliestExpiry(file);
+  const auto expiry = tls::EarliestExpiry(file, config.meta.https_ca_certificate);
   const std::chrono::nanoseconds now(clock.WallNow().unix_nanos);
   if (expiry && expiry->time_since_epoch() < std::chrono::floor<std::chrono::seconds>(now)) {
     return Fail(ErrorCode::kPrecondition,

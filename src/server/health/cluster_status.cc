@@ -98,7 +98,8 @@ void AddCertificates(const ClusterFacts& facts, ClusterStatus* status) {
         {Verdict::kDegraded,
          "certificate-expiring",
          "the certificate of " + server.http_address + " is valid until " + FormatGoTime(*expiry),
-         "replace the files of https-certificate and https-private-key, and reload that server",
+         "replace the files of https-certificate and https-private-key, and reload that server; if "
+         "the date is that of an authority, renew the authority first",
          {"systemctl reload influxd-meta"}});
   }
   std::size_t count = 0;
@@ -112,7 +113,8 @@ void AddCertificates(const ClusterFacts& facts, ClusterStatus* status) {
          "certificate-expiring",
          "the certificate of data node " + address + " is valid until " + FormatGoTime(*expiry),
          "replace the files of its https-certificate and https-private-key, under [coordinator] "
-         "and [http], and restart it",
+         "and [http], and restart it; if the date is that of an authority, renew the authority "
+         "first",
          {"influxd-ctl maintenance start " + ShellWord(address)}});
   }
 }
