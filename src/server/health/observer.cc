@@ -43,17 +43,24 @@ void Observer::Tick() {
   if (now < due_at_.load() || consensus == nullptr) return;
   const consensus::Leadership leadership = consensus->leadership();
   if (!leadership.is_serving) return;
-  std::vector<model::Command> due =
-      NewObservations(*store_.view()->cluster, *census_.report(), leadership.leader, now);
-  if (due.empty()) return;
+  const auto cluster = store_.view()->cluster;
+  const auto report = census_.report();
+  std::vector<model::Command> due = NewObservations(*cluster, *report, leadership.leader, now);
+  std::vector<model::NoteProcess> planned = processes_.Plan(*cluster, *report);
+  if (due.empty() && planned.empty()) return;
   due_at_ = Instant::max();
-  const bool is_submitted = pool_.Submit([this, commands = std::move(due)] {
-    for (const model::Command& command : commands) {
-      // A later tick repeats what fails.
-      if (!store::ExecuteAndWait(store_, clock_, command)) break;
-    }
-    due_at_ = clock_.Now() + kBetweenObservations;
-  });
+  const bool is_submitted =
+      pool_.Submit([this, commands = std::move(due), notes = std::move(planned)] {
+        for (const model::Command& command : commands) {
+          // A later tick repeats what fails.
+          if (!store::ExecuteAndWait(store_, clock_, command)) break;
+        }
+        for (const model::NoteProcess& note : notes) {
+          if (!store::ExecuteAndWait(store_, clock_, note)) break;
+          processes_.Confirm(note);
+        }
+        due_at_ = clock_.Now() + kBetweenObservations;
+      });
   if (!is_submitted) due_at_ = now + kBetweenObservations;
 }
 

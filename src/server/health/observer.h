@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // On the leader, records that a data node has gone down or returned, and that the leader is new.
-// The entries become events.
+// It also commits what process_events.h plans. The entries become events.
 //
 // Layer: server/health.
 #pragma once
@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/os/thread.h"
 #include "server/census/census.h"
+#include "server/health/process_events.h"
 #include "store/store.h"
 
 namespace almanac::server {
@@ -31,6 +32,7 @@ class Observer {
   WorkerPool& pool_;
   const Clock& clock_;
   std::atomic<Instant> due_at_{Instant::min()};  ///< Instant::max() while it commits.
+  ProcessEvents processes_;  ///< The worker has it while it commits, and otherwise Tick().
 };
 
 }  // namespace almanac::server
