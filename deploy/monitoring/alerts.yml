@@ -175,6 +175,15 @@ groups:
             the gateway, silence this alert for a week.
           command: influxd-ctl status
 
+      - alert: AlmanacGatewaySilent
+        expr: max by (job, id, address) (almanac_data_node_gateway_silent) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Data node {{ $labels.address }} has a gateway that does not reach the leader"
+          description: The gateway serves reads even if its node lacks points. Its log names the cause.
+          command: influxd-ctl status
+
       - alert: AlmanacDataNodeHung
         expr: job:almanac_data_node_hung == 1
         for: 1m

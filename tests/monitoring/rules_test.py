@@ -65,7 +65,7 @@ def healthy():
                 ("almanac_raft_disk_stalled", "", 0), ("almanac_data_node_up", NODE, 1),
                 ("almanac_data_node_hung", NODE, 0), (NODE_BYTES, NODE, 10**9),
                 (MAINTENANCE, NODE, 0), (GATEWAY, NODE, 1), (RESTARTS, NODE, 0), (NODE_CERTIFICATE, NODE, 90 * DAY),
-                ("almanac_data_node_capacity_bytes", NODE, 10**10),
+                ("almanac_data_node_capacity_bytes", NODE, 10**10), (GATEWAY + "_silent", NODE, 0),
                 ("almanac_shards", 'health="healthy"', 9), ("almanac_shards", 'health="under-replicated"', 0),
                 ("almanac_shards", 'health="unavailable"', 0), ("almanac_shards", 'health="ownerless"', 0),
                 ("almanac_shards_compared", 'result="verified"', 9), ("almanac_shards_compared", INCOMPLETE, 0),
@@ -191,6 +191,8 @@ FIRING = {
     "certificate that only the leader sees": Case(fault(NODE_CERTIFICATE, 1, [A], NODE), 4,
                                                   [node_expiring("has expired")]),
     "lost gateway": Case(fault(GATEWAY, 0, labels=NODE), 4, [of_node("AlmanacGatewayLost", "has lost its gateway")]),
+    "silent gateway": Case(fault(GATEWAY + "_silent", 1, [A], NODE), 4, [
+        of_node("AlmanacGatewaySilent", "has a gateway that does not reach the leader")]),
     "crash loop": Case(fault(RESTARTS, 3, [A], NODE), 0, [
         of_node("AlmanacDataNodeRestarting", "keeps restarting", "influxd-ctl events -action data-node -since 1h")]),
     "two restarts that every server has counted": Case(fault(RESTARTS, 2, labels=NODE), 4, []),

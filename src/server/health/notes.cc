@@ -132,6 +132,22 @@ void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out
   note.commands.emplace_back("influxd-ctl rebalance");
 }
 
+constexpr std::size_t kNamesInNoteMax = 3;
+
+void AddSilentGateways(const CensusReport& census, std::vector<HealthReason>* out) {
+  std::vector<std::string> nodes;
+  for (const DataNodeReport& node : census.nodes) {
+    if (node.is_gateway_silent) nodes.push_back(node.node.tcp_address);
+  }
+  if (nodes.empty()) return;
+  out->push_back(
+      {.code = "gateway-silent",
+       .text = "the gateway of " + NameList("data node", nodes, kNamesInNoteMax) +
+               " does not reach the leader, so it also serves reads that lack points",
+       .advice = "the gateway's log names the cause; check its SSL_CERT_FILE, the node's "
+                 "meta-internal-shared-secret, and the network to the meta servers"});
+}
+
 void AddBackupDoubts(const model::Cluster& cluster, std::vector<HealthReason>* out) {
   const std::optional<model::DoubtfulBackup>& backup = model::RestoresOf(cluster).doubtful;
   if (!backup) return;
@@ -225,6 +241,7 @@ std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
                                       const std::vector<ServerStatus>& servers) {
   std::vector<HealthReason> notes;
   AddMaintenance(facts, servers, &notes);
+  AddSilentGateways(*facts.health.census, &notes);
   if (facts.querier_silence >= kQuerierSilenceMax) {
     notes.push_back(
         {.code = "continuous-queries-idle",

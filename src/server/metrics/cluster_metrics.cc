@@ -60,6 +60,8 @@ void AddDataNodes(const CensusReport& report, Instant now, Families& to) {
           [](const DataNodeReport& each) { return Number(each.presence.restarts); });
   by_node("data_node_gateway", "1 if the data node has last answered through a gateway.",
           [](const DataNodeReport& each) { return each.gateway_start ? 1.0 : 0.0; });
+  by_node("data_node_gateway_silent", "1 on the leader if the node's gateway does not reach it.",
+          [](const DataNodeReport& each) { return each.is_gateway_silent ? 1.0 : 0.0; });
   by_node("data_node_maintenance", "1 while the data node is in maintenance.",
           [](const DataNodeReport& each) { return each.is_in_maintenance ? 1.0 : 0.0; });
   by_node("data_node_certificate_expiry_time_seconds",
