@@ -16,6 +16,7 @@
 #include "model/backups/restores.h"
 #include "model/conditions/evidence.h"
 #include "model/conditions/maintenance.h"
+#include "model/jobs/barrier_database.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "model/placement/homes.h"
@@ -140,12 +141,37 @@ void AddSilentGateways(const CensusReport& census, std::vector<HealthReason>* ou
     if (node.is_gateway_silent) nodes.push_back(node.node.tcp_address);
   }
   if (nodes.empty()) return;
+  out->push_back({.code = "gateway-silent",
+                  .text = "the gateway of " + NameList("data node", nodes, kNamesInNoteMax) +
+                          " does not reach the leader, so it also serves reads that lack points",
+                  .advice =
+                      "the gateway's log names the cause; check its SSL_CERT_FILE, the node's "
+                      "meta-internal-shared-secret, and the network to the meta servers"});
+}
+
+/// A single node whose policies ask for one replica is taken to be intended.
+void AddSingleReplicas(const model::Cluster& cluster, std::vector<HealthReason>* out) {
+  const std::size_t nodes = cluster.public_state().data_nodes->nodes.size();
+  if (nodes == 0) return;
+  std::vector<std::string> names;
+  cluster.public_state().databases.ForEach([&](const model::Database& database) {
+    if (database.name == kMonitorDatabaseName || model::IsBarrierDatabase(database.name)) return;
+    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+      if ((policy.replica_n > 1) != (nodes > 1)) names.push_back(database.name + "." + policy.name);
+    });
+  });
+  if (names.empty()) return;
+  const std::string list = AbridgeList(names, kNamesInNoteMax);
+  const std::string step = nodes == 1
+                               ? "add a data node"
+                               : "run ALTER RETENTION POLICY <policy> ON <database> REPLICATION 2";
   out->push_back(
-      {.code = "gateway-silent",
-       .text = "the gateway of " + NameList("data node", nodes, kNamesInNoteMax) +
-               " does not reach the leader, so it also serves reads that lack points",
-       .advice = "the gateway's log names the cause; check its SSL_CERT_FILE, the node's "
-                 "meta-internal-shared-secret, and the network to the meta servers"});
+      {.code = "single-replica",
+       .text = (names.size() == 1 ? "policy " + list + " has" : "policies " + list + " have") +
+               " one replica, so a lost disk loses points",
+       .advice = "to add a replica, " + step +
+                 ", and then run influxd-ctl heal; see "
+                 "docs/routine_tasks.md#change-the-replication-factor"});
 }
 
 void AddBackupDoubts(const model::Cluster& cluster, std::vector<HealthReason>* out) {
@@ -257,6 +283,7 @@ std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
   AddSplitDatabases(facts, &notes);
   AddBackupDoubts(*facts.cluster, &notes);
   AddRestoredShards(facts, &notes);
+  AddSingleReplicas(*facts.cluster, &notes);
   return notes;
 }
 
