@@ -88,16 +88,20 @@ void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out
   const std::vector<std::string>& names = facts.health.census->shards->split;
   if (names.empty()) return;
   const std::set<std::string> split(names.begin(), names.end());
-  HealthReason& note = out->emplace_back(
-      HealthReason{.code = "databases-split",
-                   .text = "the shards of " + placement::NameDatabases(split) +
-                           " have different owners, so queries can return nothing at random",
-                   .advice = "keep each database together, if it fits on one data node"});
+  HealthReason& note = out->emplace_back(HealthReason{
+      .code = "databases-split",
+      .text = "the shards of " + placement::NameDatabases(split) +
+              " have different owners, so queries can return nothing at random; gateways prevent "
+              "that, but Flux and Prometheus reads need the rule together",
+      .advice = "keep each database together, if it fits on one data node"});
   if (facts.health.census->HasAllGateways()) {
     note.text = "the shards of " + placement::NameDatabases(split) +
                 " have different owners, so SLIMIT and SOFFSET can return wrong series, rows with "
-                "equal times can change their order, and Flux aggregates can fail";
+                "equal times can change their order, and Flux and Prometheus reads can fail or be "
+                "silently wrong";
     note.advice = "if you need those, " + note.advice + "; see docs/gateway.md#limits";
+  } else {
+    note.advice += "; otherwise see docs/gateway_setup.md";
   }
   model::JobId job;
   for (const auto& [database, id] : placement::JobsChangingOwners(*facts.cluster)) {
