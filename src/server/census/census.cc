@@ -69,9 +69,13 @@ bool IsRestoreRunning(const model::Cluster& cluster, WallTime now) {
 /// Whether `report` shows a fault or full verification. Neither may rest on old statistics.
 bool NeedsNewActivity(const CensusReport& report) {
   const auto has_fault = [](const DataNodeReport& node) {
+    const auto is_unread = [&](const UnownedCopy& copy) {
+      return node.activity->statistics.Find(copy.shard) == nullptr;
+    };
     return node.state != DataNodeState::kDown &&
            (!node.activity_problem.empty() || node.is_catching_up ||
-            (node.activity && (node.activity->write_fault || !node.activity->stalled.empty())));
+            (node.activity && (node.activity->write_fault || !node.activity->stalled.empty() ||
+                               std::ranges::any_of(node.unowned, is_unread))));
   };
   const ShardTally& tally = *report.shards;
   return (tally.replicated > 0 && tally.verified == tally.replicated) ||

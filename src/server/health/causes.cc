@@ -197,8 +197,11 @@ std::vector<Cause> GroupByCause(const std::vector<HealthReason>& reasons,
     reason.nodes = NodesOf(reason, census);
     const Severity severity = SeverityOf(reason);
     const NodeFault* kind = FindNodeFault(reason.code);
-    const auto sibling = std::ranges::find_if(
-        causes, [&](const Cause& cause) { return cause.fault.code == reason.code; });
+    const auto sibling = std::ranges::find_if(causes, [&](const Cause& cause) {
+      // The advice for one node's strays can lose the points of another's.
+      return cause.fault.code == reason.code &&
+             (kind != &kStrayFault || cause.fault.advice == reason.advice);
+    });
     Cause* cause = FindExplanation(reason, causes);
     if (cause == nullptr) cause = FindSameFault(reason, census, causes);
     if (cause != nullptr) {

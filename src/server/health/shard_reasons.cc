@@ -13,6 +13,7 @@
 #include "base/text/shell_word.h"
 #include "datanode/copy_signs.h"
 #include "model/conditions/disks.h"
+#include "model/events/event_history.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "server/census/lost_shards.h"
@@ -90,6 +91,36 @@ bool IsOnOldDisk(const CensusReport& report, const DataNodeReport& node) {
                                              std::ranges::any_of(node.unowned, has_old_log));
 }
 
+/// Whether the events show that the database or policy of each stray was dropped. Only the node's
+/// statistics tell which those are.
+bool AreStraysOfDrops(const CensusReport& report, const DataNodeReport& node) {
+  if (!report.cluster || !node.activity) return false;
+  const model::EventHistory& events = model::EventsOf(report.cluster->private_state());
+  // Replaced metadata, and a node that joins with files, leave strays whose points may be wanted.
+  std::uint64_t after = 0;
+  for (const model::Event* event : events.Select({.action = "metadata.replace"})) after = event->id;
+  for (const char* action : {"data-node.add", "data-node.update"}) {
+    for (const model::Event* event : events.Select({.after = after, .action = action})) {
+      if (event->object == model::EventText(node.node.tcp_address)) after = event->id;
+    }
+  }
+  std::set<std::pair<std::string, std::string>> dropped;
+  for (const model::Event* event : events.Select({.after = after, .action = "database.drop"})) {
+    dropped.emplace(event->database, "");
+  }
+  for (const model::Event* event : events.Select({.after = after, .action = "policy.drop"})) {
+    dropped.emplace(event->database, event->object);
+  }
+  return std::ranges::all_of(node.unowned, [&](const UnownedCopy& copy) {
+    if (!copy.is_stray()) return true;
+    const datanode::ShardCounters* counters = node.activity->statistics.Find(copy.shard);
+    if (copy.is_in_metadata || counters == nullptr) return false;
+    const std::string database = model::EventText(counters->database);
+    return dropped.contains({database, ""}) ||
+           dropped.contains({database, model::EventText(counters->policy)});
+  });
+}
+
 HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node,
                           std::string text) {
   HealthReason reason{Verdict::kDegraded,
@@ -102,8 +133,16 @@ HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node
   const std::string repeats =
       report.cluster ? WarnOfRepeatingIds(*report.cluster, node.unowned) : "";
   if (!repeats.empty()) reason.advice = repeats;
-  if (!IsOnOldDisk(report, node)) return reason;
   const std::string& address = node.node.tcp_address;
+  if (repeats.empty() && AreStraysOfDrops(report, node)) {
+    reason.advice =
+        "their database or policy was dropped, and a write during a DROP leaves such copies; "
+        "delete them, and restart the node if that is refused";
+    reason.commands = {StrayDeleteCommand(address, node.unowned)};
+    reason.dangerous.clear();
+    return reason;
+  }
+  if (!IsOnOldDisk(report, node)) return reason;
   reason.advice =
       "the node has returned with an old disk; " + std::string(kRepairFirst) +
       "if points were deleted since that disk was in use, "
