@@ -356,6 +356,7 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
   // The leader does not notice files that are copied onto another disk.
   const std::string way_back =
       disks.empty() ? std::string(kRepeatDrop) +
+                          "finish a DROP SHARD with remove-shard -force for each owner; "
                           "check the owners' disks and logs; stop a node to put its files back; "
                     : "check the owners' disks and logs; stop a node to mount its earlier volume "
                       "in place of the present one; ";
