@@ -110,6 +110,34 @@ TEST_F(ActivityWatchTest, RatesSurviveARestartAndTheHistoryKeepsAnHour) {
   EXPECT_EQ(After(1000, work).history.size(), 121U);
 }
 
+TEST_F(ActivityWatchTest, AServerThatLeadsAgainHasNoReadingOfItsEarlierTerm) {
+  node_.certificate_expiry = wall();
+  After(2, [this] { FailInLog(1); });
+  report_.nodes[0].certificate_expiry.reset();
+  report_.leads_since = now_ += 98s;
+  watch_.Fill(&report_);
+  EXPECT_EQ(report_.nodes[0].activity, nullptr);
+  EXPECT_FALSE(report_.nodes[0].certificate_expiry);
+  EXPECT_FALSE(After(1).workload.rates);
+}
+
+TEST_F(ActivityWatchTest, WritesToADroppedShardAreNoFault) {
+  const auto fail = [this] { FailInLog(1); };
+  EXPECT_EQ(CauseAfter(2, fail), WriteFailure::kLog);
+  model::PublicState state = model::EmptyCluster()->public_state();
+  state.max_shard_id = kShard;
+  report_.cluster =
+      std::make_shared<const model::Cluster>(state, model::EmptyCluster()->private_state());
+  EXPECT_EQ(CauseAfter(1, fail), std::nullopt);
+  const auto turn_away = [this] {
+    node_.shards.clear();
+    ++node_.points_offered;
+    ++node_.write_errors;
+  };
+  EXPECT_EQ(CauseAfter(2, turn_away), std::nullopt);
+  EXPECT_EQ(CauseAfter(1, turn_away), WriteFailure::kNoShard) << "a drop explains only one reading";
+}
+
 TEST_F(ActivityWatchTest, TheClockOffsetExcludesTheDurationOfTheCall) {
   const auto offset_of = [this](Duration ahead) {
     node_.clock = WallTime{wall().unix_nanos + ahead.count()};
