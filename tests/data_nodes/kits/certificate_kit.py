@@ -3,6 +3,7 @@
 """The certificate and the secret of scenarios with TLS."""
 import os
 import subprocess
+from pathlib import Path
 
 SECRET = "between the servers and the data nodes"
 
@@ -13,3 +14,22 @@ def self_signed(directory: str, days: int = 30) -> tuple[str, str]:
                     "-days", str(days), "-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1",
                     "-keyout", key, "-out", certificate], check=True, capture_output=True, timeout=60)
     return certificate, key
+
+
+def cross_signed(directory: str, intermediate_days: int) -> tuple[str, str, str]:
+    """Returns a chain, its key and its root. The chain ends with an expired certificate for the root's key."""
+    def issue(name: str, subject: str, days: int, issuer: str = "") -> str:
+        extension = "subjectAltName=IP:127.0.0.1" if subject == "leaf" else "basicConstraints=CA:true"
+        key = (f"-key {subject}.key" if name != subject
+               else f"-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout {name}.key")
+        signer = f"-CA {issuer}.pem -CAkey {issuer}.key" if issuer else f"-key {name}.key"
+        for words in (f"req -new {key} -subj /CN={subject} -addext {extension} -out request",
+                      f"x509 -req -in request -copy_extensions copy {signer} -days {days} -out {name}.pem"):
+            subprocess.run(["openssl", *words.split()], cwd=directory, check=True, capture_output=True, timeout=60)
+        return Path(directory, f"{name}.pem").read_text()
+
+    issue("old", "old", 90)
+    issue("root", "root", 90)
+    upper = issue("middle", "middle", intermediate_days, "root") + issue("cross", "root", 0, "old")
+    Path(directory, "chain.pem").write_text(issue("leaf", "leaf", 60, "middle") + upper)
+    return f"{directory}/chain.pem", f"{directory}/leaf.key", f"{directory}/root.pem"

@@ -20,6 +20,8 @@ class NameServer(socketserver.UDPServer):
     """Resolves every name to 127.0.0.1, for this process and its later children."""
 
     mode = ANSWERS
+    #: The lookups of names with these first labels fail, whatever the mode.
+    failing: frozenset[str] = frozenset()
 
     def __init__(self, case: unittest.TestCase) -> None:
         if not scenario.GATEWAYS or ctypes.CDLL(None).unshare(_CLONE_NEWNS) != 0:
@@ -36,6 +38,8 @@ class NameServer(socketserver.UDPServer):
     def finish_request(self, request, client_address):
         query, mode = request[0], self.mode
         question = query[12:query.index(0, 12) + 5]
+        if question[1:1 + question[0]].decode() in self.failing:
+            mode = FAILS
         count = int(mode == ANSWERS and question.endswith(b"\0\1\0\1"))
         record = struct.pack(">HHHIH4B", 0xC00C, 1, 1, 0, 4, 127, 0, 0, 1)
         if mode != SILENT:

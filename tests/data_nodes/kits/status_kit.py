@@ -28,6 +28,10 @@ def codes(found: Status) -> set[str]:
     return {reason["code"] for reason in found["reasons"]}
 
 
+def note(found: Status, code: str) -> dict[str, Any] | None:
+    return next((each for each in found["notes"] if each["code"] == code), None)
+
+
 def wait_status(cluster: scenario.Cluster, what: str, holds: Callable[[Status], object], seconds: float = 30,
                 interval: float = 0.2) -> Status:
     def reached() -> Status:
