@@ -164,7 +164,8 @@ class MaintenanceRun {
     is_leaderless_ = !answer && IsTransientStepFailure(answer.error());
     if (!answer) {
       const Refusal& refusal = answer.error();
-      if (refusal.status == 400 || refusal.status == 409) {
+      if ((refusal.status == 400 && refusal.kind != http::ErrorKind::kNoAdminUser) ||
+          refusal.status == 409) {
         return tl::unexpected(ExplainedError(refusal));
       }
       return Failed(invocation_, refusal,

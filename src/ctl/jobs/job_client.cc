@@ -26,8 +26,8 @@ bool IsTransientJobFailure(const Refusal& refusal) {
 JsonReply ReplyOf(const Invocation& invocation, const Answer& answer) {
   if (!answer) {
     const Refusal& refusal = answer.error();
-    if (refusal.status == 400 || refusal.status == 409 ||
-        (refusal.status == 404 && !refusal.is_unexplained)) {
+    if ((refusal.status == 400 && refusal.kind != http::ErrorKind::kNoAdminUser) ||
+        refusal.status == 409 || (refusal.status == 404 && !refusal.is_unexplained)) {
       return NewError(ExplainedError(refusal));
     }
     std::string next;

@@ -89,7 +89,6 @@ class Certificates(Case):
             with open(root, "a") as trusted, open(tcp_tls[0]) as other:
                 trusted.write(other.read())
             self.begin_https(chain, key, root, insecure)
-            # Each reading needs a new connection, which can resume the session of the last one.
             (node,) = self.cluster.join_data(1, data_node.Settings(
                 meta_tls=True, tcp_tls=tcp_tls, http_tls=(chain, key)))
 

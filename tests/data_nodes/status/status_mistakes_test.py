@@ -125,7 +125,8 @@ class Secrets(tls_kit.TlsCase):
         secret = Path(cluster.root, "secret")
         secret.write_text("wrong")
         for command in (["add-meta", server.http], ["show"], ["status"], ["health"], ["jobs"], ["user", "list"],
-                        ["events"], ["placement"], ["show-shards"], ["backup", cluster.root + "/backup"]):
+                        ["events"], ["placement"], ["show-shards"], ["backup", cluster.root + "/backup"],
+                        ["maintenance", "start", server.http]):
             with self.subTest(command[0]):
                 done = cluster.ctl("-secret-file", str(secret), *command)
                 self.assertIn("the secret is wrong", done.stdout + done.stderr)
