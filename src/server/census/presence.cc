@@ -96,8 +96,14 @@ void PresenceTracker::NoteStartTime(Instant asked_at, const datanode::NodeStatis
 
 bool PresenceTracker::NoteStatistics(Instant asked_at, const datanode::NodeStatistics& statistics,
                                      std::int64_t recorded_start) {
+  const std::int64_t shown_before = presence_.start.shown;
   NoteStartTime(asked_at, statistics);
   if (!has_failed_ping_) CountRestart(std::max(asked_at, presence_.start.after.value_or(asked_at)));
+  // A host that loses its power closes no link, and can be back before a ping has failed.
+  if (linked_at_ && presence_.start.shown != shown_before &&
+      presence_.start.after > std::max(linked_at_, presence_.returned_at)) {
+    presence_.has_left = has_failed_ping_ = true;
+  }
   if (!presence_.returned_at && presence_.start.after > member_since_) {
     // A follower reads no statistics, so a new leader can learn of a return that was long ago.
     presence_.returned_at = linked_at_ > presence_.start.after ? linked_at_ : asked_at;

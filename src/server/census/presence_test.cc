@@ -66,6 +66,19 @@ TEST_F(PresenceTest, TheFirstStartTimeShowsARestartBeforeTheFirstLink) {
   EXPECT_EQ(tracker_.presence().returned_at, At(10));
 }
 
+TEST_F(PresenceTest, AStartAfterTheLastLinkIsAnAbsenceAlthoughTheLinkLooksOpen) {
+  Answer(10, 1);
+  Answer(20, 2);
+  Answer(33, 2);
+  Show(34, 32);
+  EXPECT_EQ(Since(30), std::pair(kProved, kProved));
+  EXPECT_TRUE(tracker_.NeedsNewLink(1));
+  Answer(35, 3);
+  Show(36, 32);
+  EXPECT_EQ(Since(35), std::pair(kRuledOut, kRuledOut));
+  EXPECT_EQ(tracker_.presence().restarts, 1U);
+}
+
 TEST_F(PresenceTest, ARefusalProvesARestartOnlyWithoutStatistics) {
   Answer(10, 1);
   Show(11, 1);
