@@ -36,18 +36,21 @@ class Package:
 
 
 class Archive:
-    def __init__(self, folder: Path, architectures: list[str]) -> None:
-        """Reads the current package lists from the mirrors that the machine uses."""
+    def __init__(self, folder: Path, architectures: list[str], release: str = "") -> None:
+        """Reads the current package lists from the machine's mirrors. `release` is another codename than its own."""
         self.folder = folder
         for part in ("lists/partial", "archives/partial", "empty"):
             (folder / part).mkdir(parents=True, exist_ok=True)
         (folder / "status").touch()
         codename = platform.freedesktop_os_release().get("VERSION_CODENAME")
-        mirrors = {mirror for suite in (codename, f"{codename}-updates", f"{codename}-security")
-                   for mirror in output("apt-get", "indextargets", "--format", "$(REPO_URI) $(RELEASE)",
-                                        "Origin: Debian", f"Codename: {suite}").splitlines()}
+        mirrors = {f"{uri} {release or codename}{suffix}" for suffix in ("", "-updates", "-security")
+                   for uri in output("apt-get", "indextargets", "--format", "$(REPO_URI)",
+                                     "Origin: Debian", f"Codename: {codename}{suffix}").splitlines()}
         if not mirrors:
             raise SystemExit("apt has no package list of Debian; on Debian, run apt-get update")
+        if release and not any(mirror.endswith("-security") for mirror in mirrors):
+            raise SystemExit(f"apt has no package list of {codename}-security, so the mirror with the fixes for "
+                             f"{release} is unknown; add that source, and run apt-get update")
         (folder / "sources.list").write_text("".join(
             f"{kind} [signed-by={KEYRING}] {mirror} main\n"
             for mirror in sorted(mirrors) for kind in ("deb", "deb-src")))

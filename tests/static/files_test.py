@@ -50,6 +50,8 @@ class Files(unittest.TestCase):
             self.assertNotIn(libraries["raft"]["purl"], linked["influxd-gateway"])
             program = (UNPACKED / architecture / "bin/influxd-meta").read_bytes()
             self.assertTrue(libraries["openssl"]["version"].encode() + b"\0" in program)
+            self.assertRegex(libraries["openssl"]["purl"], "^pkg:deb/debian/openssl@.*distro=debian-13$")
+            self.assertGreaterEqual([int(part) for part in libraries["openssl"]["version"].split(".")], [3, 5, 9])
             texts = "".join(path.read_text() for path in UNPACKED.glob(f"{architecture}/share/doc/almanac-meta/*.txt"))
             self.assertTrue("GNU LESSER GENERAL PUBLIC LICENSE" in texts)
             for name, library in libraries.items():
