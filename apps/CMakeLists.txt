@@ -62,6 +62,7 @@ add_custom_command(TARGET influxd-ctl POST_BUILD
   WORKING_DIRECTORY ${share} VERBATIM)
 # How a program uses the metadata client; the demo's fourth process.
 almanac_program(almanac-example SOURCES almanac_example/main.cc DEPS almanac)
+almanac_program(almanac-secure-client SOURCES almanac_example/secure_client.cc DEPS almanac)
 almanac_test(command_line_test PROGRAM foundation_tests
   SOURCES influxd_meta/command_line_test.cc influxd_meta/usage_test.cc
   DEPS almanac_influxd_meta almanac_testing)

@@ -12,7 +12,7 @@ function(almanac_cluster_test name timeout)
   add_test(NAME cluster_${name}
            COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py
                    --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta>
-                   $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-example>
+                   $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-example> $<TARGET_FILE:almanac-secure-client>
                    $<TARGET_FILE:almanac-fake-data-node>)
   set_tests_properties(cluster_${name} PROPERTIES LABELS cluster TIMEOUT ${timeout})
   if(ARGN)
@@ -47,6 +47,7 @@ almanac_cluster_test(import_test 120)
 almanac_cluster_test(restore_test 120)
 almanac_cluster_test(input_test 120)
 almanac_cluster_test(auth_test 240)
+almanac_cluster_test(secure_example_test 120)
 almanac_cluster_test(access_test 240)
 almanac_cluster_test(guards_test 120)
 almanac_cluster_test(exactly_once_test 240)

@@ -6,6 +6,7 @@
 //
 // Layer: client.
 #include <atomic>
+#include <stop_token>
 #include <thread>
 
 #include <gtest/gtest.h>
@@ -51,6 +52,40 @@ TEST(Following, M03_WithoutAChangeTheWaitEndsAtItsDeadline) {
   const auto changed = client->WaitForChange(client->metadata(), milliseconds(30));
   ASSERT_FALSE(changed);
   EXPECT_EQ(changed.error().code, ClientErrorCode::kTimeout);
+}
+
+TEST(Following, AStopEndsOneWaitAndLeavesTheOthers) {
+  FakeService service;
+  const auto client = MakeClient(service);
+  ASSERT_TRUE(client->Open());
+  const Metadata seen = client->metadata();
+  const std::jthread other([&] { EXPECT_TRUE(client->WaitForChange(seen, kTestTimeout * 3)); });
+  // The stop comes before some waits and during others. A lost wake-up would hang the test.
+  for (int round = 0; round < 20; ++round) {
+    const std::jthread stopped([&](const std::stop_token& stop) {
+      const std::chrono::hours hour(1);
+      const auto waited = round % 2 == 0 ? client->WaitForChangeOrStop(seen, stop, hour)
+                                         : client->WaitForIndexOrStop(seen.index() + 1, stop, hour);
+      EXPECT_TRUE(!waited && waited.error().code == ClientErrorCode::kClosed);
+    });
+    EXPECT_FALSE(client->WaitForChange(seen, milliseconds(round / 2)));
+  }
+  EXPECT_TRUE(client->CreateDatabase("db"));
+}
+
+TEST(Following, AStopWinsOverAChangeThatHasArrived) {
+  FakeService service;
+  const auto client = MakeClient(service);
+  ASSERT_TRUE(client->Open());
+  const Metadata seen = client->metadata();
+  std::stop_source source;
+  EXPECT_EQ(client->WaitForChangeOrStop(seen, source.get_token(), milliseconds(1)).error().code,
+            ClientErrorCode::kTimeout);
+  ASSERT_TRUE(client->CreateDatabase("db"));
+  EXPECT_TRUE(client->WaitForChangeOrStop(seen, source.get_token()));
+  source.request_stop();
+  EXPECT_EQ(client->WaitForChangeOrStop(seen, source.get_token()).error().code,
+            ClientErrorCode::kClosed);
 }
 
 TEST(Following, M05_FailsOverWhenItsServerGoes) {
