@@ -5,7 +5,7 @@
 
 find_package(Threads REQUIRED)
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
-find_package(CURL REQUIRED)
+find_package(CURL 7.87 REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
 find_package(fmt CONFIG REQUIRED)
 find_package(spdlog CONFIG REQUIRED)
@@ -14,7 +14,7 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(crypt REQUIRED IMPORTED_TARGET libcrypt)
 pkg_check_modules(deflate REQUIRED IMPORTED_TARGET libdeflate)
-if(PROJECT_IS_TOP_LEVEL)  # The client library needs none of these.
+if(NOT ALMANAC_CLIENT_ONLY)
   find_package(ZLIB REQUIRED)
   pkg_check_modules(snappy REQUIRED IMPORTED_TARGET snappy)
   find_package(tomlplusplus CONFIG REQUIRED)

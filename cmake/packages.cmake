@@ -6,39 +6,10 @@
 # `./dev install` installs below a prefix, and `./dev package` puts the packages into build/release/packages/.
 
 include(GNUInstallDirs)
-include(CMakePackageConfigHelpers)
+include(client_package)
+include(documents)
 # Tests and benchmarks needn't be built for a package.
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)
-
-# The client and our own libraries below it, in one archive: users link one thing.
-function(almanac_own_libraries target out)
-  set(all ${${out}})
-  if(NOT target IN_LIST all)
-    list(APPEND all ${target})
-    get_target_property(links ${target} LINK_LIBRARIES)
-    foreach(link IN LISTS links)
-      if(link MATCHES "^almanac_")
-        almanac_own_libraries(${link} all)
-      endif()
-    endforeach()
-  endif()
-  set(${out} ${all} PARENT_SCOPE)
-endfunction()
-
-set(own)
-almanac_own_libraries(almanac own)
-set(script "CREATE ${CMAKE_BINARY_DIR}/bundle/libalmanac.a\n")
-foreach(library IN LISTS own)
-  string(APPEND script "ADDLIB $<TARGET_FILE:${library}>\n")
-endforeach()
-file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/bundle/libalmanac.mri CONTENT "${script}SAVE\nEND\n")
-add_custom_command(
-  OUTPUT ${CMAKE_BINARY_DIR}/bundle/libalmanac.a
-  COMMAND ${CMAKE_AR} -M < ${CMAKE_BINARY_DIR}/bundle/libalmanac.mri
-  COMMAND ${CMAKE_STRIP} --strip-debug ${CMAKE_BINARY_DIR}/bundle/libalmanac.a
-  DEPENDS ${own} ${CMAKE_BINARY_DIR}/bundle/libalmanac.mri
-  COMMENT "Bundling libalmanac.a")
-add_custom_target(almanac_bundle ALL DEPENDS ${CMAKE_BINARY_DIR}/bundle/libalmanac.a)
 
 set(crate_licences ${CMAKE_BINARY_DIR}/bundle/THIRD_PARTY_CRATES.txt)
 add_custom_command(
@@ -51,20 +22,6 @@ add_custom_target(almanac_notices ALL DEPENDS ${crate_licences})
 # Everything that an installation needs, and no test or benchmark.
 add_custom_target(almanac_installable)
 add_dependencies(almanac_installable influxd-meta influxd-ctl influxd-gateway almanac_bundle almanac_notices)
-
-set(ALMANAC_INCLUDE_DIR ${CMAKE_INSTALL_INCLUDEDIR})
-set(ALMANAC_LIBRARY_DIR ${CMAKE_INSTALL_LIBDIR})
-configure_package_config_file(
-  ${CMAKE_SOURCE_DIR}/packaging/almanac-config.cmake.in ${CMAKE_BINARY_DIR}/bundle/almanac-config.cmake
-  INSTALL_DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/almanac
-  PATH_VARS ALMANAC_INCLUDE_DIR ALMANAC_LIBRARY_DIR)
-# A project that asks for 0.1 must still find this library.
-write_basic_package_version_file(${CMAKE_BINARY_DIR}/bundle/almanac-config-version.cmake
-                                 COMPATIBILITY SameMajorVersion)
-# From the file's directory to the prefix, however deep the libraries are.
-file(RELATIVE_PATH ALMANAC_PC_TO_PREFIX /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
-string(REGEX REPLACE "/$" "" ALMANAC_PC_TO_PREFIX "${ALMANAC_PC_TO_PREFIX}")
-configure_file(${CMAKE_SOURCE_DIR}/packaging/almanac.pc.in ${CMAKE_BINARY_DIR}/bundle/almanac.pc @ONLY)
 
 install(TARGETS influxd-meta RUNTIME COMPONENT server)
 install(FILES ${CMAKE_BINARY_DIR}/share/influxd-meta.8.gz DESTINATION share/man/man8 COMPONENT server)
@@ -106,21 +63,11 @@ install(FILES ${CMAKE_SOURCE_DIR}/docs/gateway.md ${CMAKE_SOURCE_DIR}/docs/gatew
         ${CMAKE_SOURCE_DIR}/docs/power_cuts.md DESTINATION share/doc/almanac-gateway COMPONENT gateway)
 install(PROGRAMS ${repair_script} DESTINATION libexec/almanac RENAME influxd-repair COMPONENT gateway)
 
-install(FILES ${CMAKE_BINARY_DIR}/bundle/libalmanac.a DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client)
-install(DIRECTORY ${CMAKE_SOURCE_DIR}/include/almanac DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client)
-install(FILES ${CMAKE_BINARY_DIR}/bundle/almanac-config.cmake ${CMAKE_BINARY_DIR}/bundle/almanac-config-version.cmake
-        DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/almanac COMPONENT client)
-install(FILES ${CMAKE_BINARY_DIR}/bundle/almanac.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT client)
-install(FILES ${CMAKE_SOURCE_DIR}/docs/client.md ${CMAKE_SOURCE_DIR}/apps/almanac_example/main.cc
-        DESTINATION share/doc/libalmanac-dev COMPONENT client)
-
-foreach(pair server:almanac-meta tool:almanac-ctl gateway:almanac-gateway client:libalmanac-dev)
+foreach(pair server:almanac-meta tool:almanac-ctl gateway:almanac-gateway)
   string(REPLACE ":" ";" pair ${pair})
   list(GET pair 0 component)
   list(GET pair 1 package)
-  install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION share/doc/${package} RENAME copyright COMPONENT ${component})
-  install(FILES ${CMAKE_SOURCE_DIR}/NOTICE ${CMAKE_SOURCE_DIR}/THIRD_PARTY.md ${CMAKE_SOURCE_DIR}/CHANGELOG.md
-          DESTINATION share/doc/${package} COMPONENT ${component})
+  almanac_finish_documents(${component} ${package})
   if(ALMANAC_STATIC_ROOT)
     install(FILES ${CMAKE_BINARY_DIR}/bundle/sbom.cdx.json ${CMAKE_BINARY_DIR}/bundle/THIRD_PARTY_LIBRARIES.txt
             DESTINATION share/doc/${package} COMPONENT ${component})
@@ -165,6 +112,7 @@ set(CPACK_DEBIAN_GATEWAY_PACKAGE_DEPENDS "passwd, nftables, iproute2")
 set(CPACK_DEBIAN_GATEWAY_PACKAGE_CONTROL_EXTRA ${debian}/gateway/postinst ${debian}/gateway/prerm ${debian}/gateway/postrm)
 
 set(CPACK_COMPONENT_CLIENT_DESCRIPTION "Client library of the metadata plane of a clustered InfluxDB 1.x\n Headers, a static library, CMake and pkg-config files.")
+set(CPACK_DEBIAN_CLIENT_PACKAGE_NAME libalmanac-dev)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_DEPENDS "libboost-json${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev, libcurl4-openssl-dev, libssl-dev, libspdlog-dev, libfmt-dev, libdeflate-dev, libxxhash-dev, libcrypt-dev")
 

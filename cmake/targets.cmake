@@ -37,7 +37,7 @@ function(almanac_library name)
   target_include_directories(almanac_${name} PUBLIC ${PROJECT_SOURCE_DIR}/src)
   target_compile_options(almanac_${name} PRIVATE ${ALMANAC_WARNINGS})
   target_link_libraries(almanac_${name} PUBLIC ${A_DEPS} PRIVATE ${A_PRIVATE_DEPS})
-  if(PROJECT_IS_TOP_LEVEL AND NOT name IN_LIST ALMANAC_HOT_LIBRARIES)
+  if(NOT ALMANAC_CLIENT_ONLY AND NOT name IN_LIST ALMANAC_HOT_LIBRARIES)
     target_compile_options(almanac_${name} PRIVATE $<$<CONFIG:Release>:-O1>)
   endif()
   if(name MATCHES "^(server_|(backup|ctl|daemon|offline|sim_cluster|sim_shards|store|test_data_node|wire)$)"

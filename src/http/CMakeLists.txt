@@ -10,7 +10,7 @@ almanac_test(http_test PROGRAM foundation_tests
 almanac_library(http_json SOURCES dry_run.cc json.cc DEPS almanac_http Boost::json)
 almanac_test(http_json_test PROGRAM foundation_tests
   SOURCES dry_run_test.cc json_test.cc DEPS almanac_http_json)
-if(NOT PROJECT_IS_TOP_LEVEL)  # The client library needs nothing else.
+if(ALMANAC_CLIENT_ONLY)  # The client library needs nothing else.
   add_subdirectory(client)
   return()
 endif()

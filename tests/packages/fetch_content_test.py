@@ -13,7 +13,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
 
 import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
-from scratch_root import run  # noqa: E402
+from scratch_root import commit_copy, run  # noqa: E402
 
 CONSUMER = """cmake_minimum_required(VERSION 3.25)
 project(consumer CXX)
@@ -29,12 +29,9 @@ SERVER_LIBRARIES = ("ZLIB", "tomlplusplus", "prometheus-cpp", "mimalloc", "Proto
 
 
 def configure(folder):
-    """Commits a copy of the working tree, so that uncommitted changes are tested too. Returns the build directory."""
+    """Returns the build directory."""
     repository, consumer = folder / "almanac", folder / "consumer"
-    shutil.copytree(harness.ROOT, repository, ignore=shutil.ignore_patterns(".*", "build", "target", "conformance"))
-    git = ("git", "-C", repository, "-c", "user.name=test", "-c", "user.email=test@localhost")
-    for command in (("init", "-b", "main"), ("add", "."), ("commit", "-m", "copy")):
-        run(*git, *command)
+    commit_copy(repository)
     consumer.mkdir()
     (consumer / "CMakeLists.txt").write_text(CONSUMER % repository.as_uri())
     (consumer / "dependencies.cmake").write_text('message(FATAL_ERROR "the parent\'s module was included")')
@@ -60,6 +57,15 @@ class Configure(unittest.TestCase):
         self.assertIn("-std=gnu++20", consumer)
         run("cmake", "--install", build, "--prefix", build / "installed")
         self.assertFalse((build / "installed").exists())
+        run("cmake", build, "-DALMANAC_INSTALL=ON")
+        self.assertIn("almanac.pc", (build / "_deps/almanac-build/cmake_install.cmake").read_text())
+
+    def test_a_plain_configure_needs_only_the_librarys_dependencies(self):
+        build = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="almanac-client-")))
+        run("cmake", "-S", harness.ROOT, "-B", build, "-DALMANAC_CLIENT_ONLY=ON",
+            *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in SERVER_LIBRARIES))
+        self.assertNotIn("CARGO", (build / "CMakeCache.txt").read_text())
+        self.assertIn("almanac.pc", (build / "cmake_install.cmake").read_text())
 
 
 class Build(unittest.TestCase):

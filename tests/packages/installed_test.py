@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from pathlib import Path
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "cluster"))
@@ -88,6 +89,26 @@ class Installed(unittest.TestCase):
                 self.assertIn(".TH", f.read())
         self.assertIn("Usage: influxd_ctl ", run(self.path("bin/influxd_ctl"), "--help"))
 
+    def test_the_documents_of_a_package_cite_only_its_files(self):
+        documents = Path(self.path("share/doc"))
+        for folder in documents.iterdir():
+            cited = [folder / name for name in re.findall(r"\S+\.(?:md|txt)|LICENSE", (folder / "NOTICE").read_text())]
+            for page in folder.rglob("*.md"):
+                cited += [page.parent / name for name in re.findall(r"\]\(([^\s:#)]+)[#)]", page.read_text())]
+            files = {path.resolve() for path in folder.rglob("*")}
+            self.assertEqual([path for path in cited if path.resolve() not in files], [])
+        self.assertIn("[Changelog](CHANGELOG.md)", (documents / "almanac-meta/README.md").read_text())
+        self.assertIn("](gateway_setup.md", (documents / "almanac-gateway/gateway.md").read_text())
+        self.assertIn("(full manual: *HTTP API*)", (documents / "libalmanac-dev/client.md").read_text())
+
+    def test_units_set_their_variables_and_let_glibc_fall_back_to_older_calls(self):
+        for unit in Path(self.usr).rglob("*.service"):
+            text = unit.read_text()
+            used = re.findall(r"\$\{?([A-Z_]+)", " ".join(re.findall(r"(?m)^Exec.*", text)))
+            defined = re.findall(r"(\w+)=", " ".join(re.findall(r"(?m)^Environment=(.*)", text)))
+            self.assertLessEqual(set(used), {"MAINPID", *defined}, unit.name)
+            self.assertEqual("SystemCallFilter=" in text, "SystemCallErrorNumber=ENOSYS" in text, unit.name)
+
     def test_the_gateways_manual_page_has_every_command_and_flag(self):
         with gzip.open(self.path("share/man/man8/influxd-gateway.8.gz"), "rt", encoding="utf-8") as f:
             page = f.read().replace("\\-", "-")
@@ -137,7 +158,7 @@ class Installed(unittest.TestCase):
                 sources.append(os.path.join(scratch, name + ".cc"))
                 with open(sources[-1], "w", encoding="utf-8") as f:
                     f.write('#include "almanac/%s"\n#include "almanac/%s"\n' % (name, name))
-            run(SETTINGS["compiler"], *WARNINGS, "-fsyntax-only", "-I" + include, *sources)
+            run(SETTINGS["compiler"], *WARNINGS, "-fno-exceptions", "-fsyntax-only", "-I" + include, *sources)
 
     def test_by_find_package(self):
         source = os.path.join(self.root, "consumer")
@@ -180,6 +201,10 @@ class Installed(unittest.TestCase):
             pc.wait_for("it prints its own database", lambda: "databases: 1" in output.read_text())
             pc.Writer([node]).write(harness.wire.encode_command(harness.wire.command("CreateDatabase", Name="other")))
             pc.wait_for("it prints the change", lambda: "databases: 2" in output.read_text())
+            no_port = subprocess.run(["unshare", "-rn", shell.directory / "watch", "localhost"],
+                                     capture_output=True, text=True)
+            self.assertEqual(no_port.returncode, 1)
+            self.assertRegex(no_port.stderr, "^invalid: .*localhost")
 
     def use(self, program):
         with harness.Cluster(1) as cluster:

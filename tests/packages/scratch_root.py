@@ -35,6 +35,15 @@ def base_archive() -> str:
     return run(script, platform.freedesktop_os_release()["VERSION_CODENAME"]).strip()
 
 
+def commit_copy(repository: Path) -> None:
+    """Commits a copy of the working tree, so that uncommitted changes are tested too."""
+    shutil.copytree(Path(__file__).resolve().parents[2], repository,
+                    ignore=shutil.ignore_patterns(".*", "build", "target", "conformance"))
+    git = ("git", "-C", repository, "-c", "user.name=test", "-c", "user.email=test@localhost")
+    for command in (("init", "-b", "main"), ("add", "."), ("commit", "-m", "copy")):
+        run(*git, *command)
+
+
 def build_almanac(bin_dir: str, folder: Path, with_dependencies: bool = False) -> list[Path]:
     """The three programs' packages. Computing their dependencies takes seconds, and a `Root` ignores them."""
     computed = "ON" if with_dependencies else "OFF"

@@ -1,0 +1,82 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""In an empty Debian 13, installs only the library as docs/client.md says, and runs the README's client against it."""
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+from nspawn import INSTALL, PATH, harness, pc, run, scratch_root
+from secured_cluster import shell_blocks
+
+ROOT = shell_blocks.ROOT
+PACKAGES, BUILD = shell_blocks.extract((ROOT / "docs/client.md").read_text(), "Install it from source")
+README = (ROOT / "README.md").read_text()
+CONSUMER = """cmake_minimum_required(VERSION 3.25)
+project(consumer CXX)
+find_package(almanac REQUIRED)
+add_executable(consumer /usr/local/share/doc/libalmanac-dev/secure_client.cc)
+target_compile_options(consumer PRIVATE -fno-exceptions)
+target_link_libraries(consumer PRIVATE almanac::almanac)
+"""
+
+
+class ClientOnly(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.root = Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="almanac-client-", dir="/tmp")))
+        run("tar", "-C", cls.root, "-xf", run(ROOT / "scripts/base_root", "trixie").strip())
+        shutil.copy("/etc/resolv.conf", cls.root / "etc")
+        (cls.root / "etc/dpkg/dpkg.cfg.d/unsafe").write_text("force-unsafe-io\n")
+        scratch_root.commit_copy(cls.root / "path/to/almanac")
+        cls.shell(f"apt-get -q update\n{PACKAGES.commands}")
+
+    @classmethod
+    def shell(cls, script):
+        """The build type None saves the time of the optimizer."""
+        proxies = [f"{name}={value}" for name, value in os.environ.items() if name.endswith("_proxy")]
+        return run("unshare", "--mount-proc", f"--root={cls.root}", "env", "-i", PATH, *proxies,
+                   "DEBIAN_FRONTEND=noninteractive", "CMAKE_BUILD_TYPE=None", "bash", "-ec", script)
+
+    def install(self, compiler):
+        self.shell(f"rm -rf /almanac /consumer /usr/local/*; export CXX={compiler}\n{BUILD.commands}")
+
+    def use(self, compiler):
+        (self.root / "watch.cc").write_text(re.search(r"```cpp\n(.*?)```", README, re.S)[1])
+        self.shell(compiler + re.search(r"`c\+\+( .*?)`", README)[1])
+        (self.root / "CMakeLists.txt").write_text(CONSUMER)
+        self.shell(f"CXX={compiler} cmake -B consumer; cmake --build consumer; consumer/consumer 2>&1 | grep usage:")
+        output = self.root / "watch.log"
+        with harness.Cluster(3) as cluster, output.open("w") as log:
+            leader = cluster.form().leader()
+            client = self.enterContext(subprocess.Popen(["chroot", self.root, "/watch", leader.http], stdout=log))
+            self.addCleanup(client.kill)
+            pc.wait_for("it prints its own database", lambda: "databases: 1" in output.read_text(), 60)
+            leader.kill()
+            pc.Writer([node for node in cluster.nodes if node is not leader]).write(
+                harness.wire.encode_command(harness.wire.command("CreateDatabase", Name="other")))
+            pc.wait_for("it prints the new leader's change", lambda: "databases: 2" in output.read_text(), 60)
+            dead = subprocess.run(["chroot", self.root, "/watch", leader.http], capture_output=True, text=True)
+            self.assertEqual(dead.returncode, 1)
+            self.assertRegex(dead.stderr, f"(?m)^unavailable: .*{leader.http}")
+
+    def test_1_gcc(self):
+        """It comes first, so that no dependency of clang hides a package that the manual omits."""
+        self.install("g++")
+        self.use("g++")
+
+    def test_2_clang(self):
+        self.shell(f"{INSTALL} clang")
+        self.install("clang++")
+        self.use("clang++")
+
+
+if __name__ == "__main__":
+    if reason := scratch_root.why_no_system():
+        print("skipped: " + reason)
+        sys.exit(77)
+    harness.main()
