@@ -160,15 +160,16 @@ class Live(unittest.TestCase):
                 self.cluster.must(*words)
 
     def check_health_and_renewal(self):
+        self.expect_panels({"Age of the backup": [-1], "Capacity used": [0], "Nodes with a gateway": [0]})
         self.expect_panels({"Leader": [1], "Meta servers": [2, 2, 3], "Data nodes": [1, 1, 1], "Data nodes down": [0],
                             "Shards unavailable": [0], "Under-replicated": [0], "Jobs running": [1],
-                            "Certificate days left": [2]})
+                            "Certificate days left": [2], "Status": [1]})
         self.expect_alerts("CertificateExpiring", "ClusterWarning")
 
         os.replace(self.root / "renewed.pem", self.root / "served.pem")
         for node in self.cluster.nodes:
             node.process.send_signal(signal.SIGHUP)
-        self.expect_panels({"Certificate days left": [90]})
+        self.expect_panels({"Certificate days left": [90], "Status": [0]})
         self.expect_alerts()
 
     def check_a_growing_outage(self):
@@ -176,7 +177,7 @@ class Live(unittest.TestCase):
             node.kill()
         shard_faults = ("ClusterCritical", "DataNodeDown", "DataNodeDown", "ShardsUnavailable", "ShardsUnderReplicated")
         self.expect_alerts(*shard_faults)
-        self.expect_panels({"Data nodes down": [2], "Shards unavailable": [2], "Under-replicated": [1]})
+        self.expect_panels({"Data nodes down": [2], "Shards unavailable": [2], "Under-replicated": [1], "Status": [2]})
 
         for node in self.cluster.nodes[:2]:
             node.kill()
@@ -185,7 +186,8 @@ class Live(unittest.TestCase):
 
         self.cluster.nodes[2].kill()
         self.expect_alerts("NoLeader", "ServerDown", "ServerDown", "ServerDown")
-        self.expect_panels({"Leader": [0], "Meta servers down": [3], "Data nodes down": []})
+        self.expect_panels({"Leader": [0], "Meta servers down": [3], "Data nodes down": [], "Status": [],
+                            "Age of the backup": []})
         (group,) = self.prometheus.get("rules")["groups"]
         self.assertEqual({rule["health"] for rule in group["rules"]}, {"ok"})
 
