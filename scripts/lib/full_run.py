@@ -59,6 +59,7 @@ PARTS = [
     Part("hosts", "release", "production|rebuild|gateway_hosts"),
     Part("ansible-takeover", "release", "ansible_takeover"),
     Part("ansible-used-hosts", "release", "ansible_used_hosts"),
+    Part("first-week", "release", "first_week|client_only"),
     Part("ansible", "release", "ansible|collection"),
     Part("packages", "release", "image|systemd|deploy|compose|fetch_content"),
     Part("long", "release"),

@@ -9,15 +9,19 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import unittest
+from pathlib import Path
 
 import nspawn
 import production_test as production
 from nspawn import pc, run
 from rebuild_test import Client
 from secured_cluster import data_node, shell_blocks
+
+import released  # isort: skip
 
 ROOT = shell_blocks.ROOT
 #: The playbook installs HAProxy, from apt's cache.
@@ -39,6 +43,29 @@ def add_newest_ansible(root):
     version = (root / "usr/bin/python3").readlink().name.removeprefix("python")
     run("pip3", "install", "--target", root / "opt/ansible", "--python-version", version, "--only-binary=:all:",
         "ansible-core")
+
+
+def released_file(commit, path):
+    return run("git", "-C", ROOT, "show", f"{commit}:{path}")
+
+
+def pack_released(commit, version, packages, folder, names=("meta", "ctl")):
+    """Makes packages of a release from this build's, with that release's programs, examples and units."""
+    for name in names:
+        with tempfile.TemporaryDirectory() as work:
+            tree = Path(work, "tree")
+            run("dpkg-deb", "--raw-extract", *packages.glob(f"almanac-{name}_*.deb"), tree)
+            run("strip", "-o", tree / f"usr/bin/influxd-{name}",
+                Path(released.programs(commit), f"influxd-{name}"))
+            for path in run("git", "-C", ROOT, "ls-tree", "--name-only", commit, "conf/examples/",
+                            "deploy/haproxy.cfg").split():
+                for file in tree.glob(f"usr/share/almanac/examples/{Path(path).name}"):
+                    file.write_text(released_file(commit, path))
+            for file in tree.rglob(f"influxd-{name}.service"):
+                file.write_text(released_file(commit, f"packaging/{file.name}"))
+            (tree / "DEBIAN/md5sums").unlink()
+            run("sed", "-i", f"s/^Version: .*/Version: {version}/", tree / "DEBIAN/control")
+            run("dpkg-deb", "-Znone", "--build", tree, folder)
 
 
 @contextlib.contextmanager
@@ -109,6 +136,12 @@ class SiteTest(unittest.TestCase):
         self.admin.shell("mkdir -p /root/cluster/release; cp /packages/*.deb /root/cluster/release")
         run(ROOT / "scripts/pack_collection", self.files / "release")
         shutil.copy(data_node.real_program().path, self.files / "influxd")
+        self.write_checksums()
+
+    def write_checksums(self):
+        """The list also has a file that the operator has not downloaded."""
+        self.admin.shell("cd /root/cluster/release; touch almanac-other.rpm; sha256sum almanac-* >SHA256SUMS\n"
+                         "rm almanac-other.rpm")
 
     def use_sudo_and_the_newest_ansible(self):
         for name in ("playbook", "galaxy"):
@@ -126,10 +159,10 @@ class SiteTest(unittest.TestCase):
         return Client((self.files / "authority.pem").read_text(), user,
                       (self.files / f"{user}.secret").read_text().strip(), port)
 
-    def follow(self, heading, blocks=slice(None)):
-        """Runs commands of the production page."""
+    def follow(self, heading, blocks=slice(None), page="production.md"):
+        """Runs commands of the manual."""
         with shell_blocks.shell({}) as shell:
-            steps = shell_blocks.extract((ROOT / "docs/production.md").read_text(), heading)[blocks]
+            steps = shell_blocks.extract((ROOT / "docs" / page).read_text(), heading)[blocks]
             output = shell.run(steps, timeout=1800, prefix=[*self.admin.prefix(), "LC_ALL=C.UTF-8"])[-1]
         self.assert_no_secret(output)
         self.assertNotRegex(output, r"almanac/cluster\S*: \w*Warning|DEPRECATION WARNING")

@@ -6,8 +6,6 @@ import re
 import ssl
 import subprocess
 import sys
-import tempfile
-from pathlib import Path
 
 import ansible_kit as kit
 import production_test as production
@@ -200,29 +198,6 @@ class Life(kit.SiteTest):
         self.assertEqual(self.play(), ["db2: started the data node with influxdb.conf"])
 
 
-def released_file(path):
-    return run("git", "-C", ROOT, "show", f"{released.LEVEL_8}:{path}")
-
-
-def pack_released(packages, folder):
-    """Makes packages of 0.5.0 from this build's, with that release's programs, examples and server unit."""
-    for name in ("meta", "ctl"):
-        with tempfile.TemporaryDirectory() as work:
-            tree = Path(work, "tree")
-            run("dpkg-deb", "--raw-extract", *packages.glob(f"almanac-{name}_*.deb"), tree)
-            run("strip", "-o", tree / f"usr/bin/influxd-{name}",
-                Path(released.programs(released.LEVEL_8), f"influxd-{name}"))
-            for path in run("git", "-C", ROOT, "ls-tree", "--name-only", released.LEVEL_8, "conf/examples/",
-                            "deploy/haproxy.cfg").split():
-                for file in tree.glob(f"usr/share/almanac/examples/{Path(path).name}"):
-                    file.write_text(released_file(path))
-            for file in tree.rglob("influxd-meta.service"):
-                file.write_text(released_file("packaging/influxd-meta.service"))
-            (tree / "DEBIAN/md5sums").unlink()
-            run("sed", "-i", "s/^Version: .*/Version: 0.5.0/", tree / "DEBIAN/control")
-            run("dpkg-deb", "-Znone", "--build", tree, folder)
-
-
 class TakeOver(kit.SiteTest):
     GROUPS = ("meta1 meta2 meta3", "data1 data2", "lb")
 
@@ -234,10 +209,10 @@ class TakeOver(kit.SiteTest):
     def follow_the_old_steps(self):
         self.supply_downloads()
         production.supply_telegraf(self.admin)
-        pack_released(self.files / "release", self.files)
+        kit.pack_released(released.LEVEL_8, "0.5.0", self.files / "release", self.files)
         with shell_blocks.shell({}) as shell:
-            shell.run(shell_blocks.extract(released_file("docs/production.md"), "Steps"), timeout=900,
-                      prefix=self.admin.prefix())
+            shell.run(shell_blocks.extract(kit.released_file(released.LEVEL_8, "docs/production.md"), "Steps"),
+                      timeout=900, prefix=self.admin.prefix())
         self.hosts["data2"].shell(r"sed -i 's/^\[data\]/&\nmax-values-per-tag = 0/' /etc/influxdb/influxdb.conf")
 
     def take_over(self):

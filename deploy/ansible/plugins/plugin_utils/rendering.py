@@ -74,8 +74,8 @@ def balancer(site: Site, host: str, members: dict[str, list[str]]) -> dict[str, 
 
 def scrape_file(site: Site, servers: list[str]) -> str:
     return f"""\
-# For Prometheus. Copy alerts.yml, authority.pem and prometheus.secret next to this file.
-# See monitoring.md in the manual.
+# For Prometheus. Its user must be able to read alerts.yml, authority.pem and prometheus.secret next to this file.
+# See production.md#set-up-prometheus in the manual.
 rule_files: [alerts.yml]
 scrape_configs:
   - job_name: almanac
