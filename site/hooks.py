@@ -15,7 +15,11 @@ from typing import Any
 # Imported by name, so that the type checker runs on machines that do not build the site.
 PARSER = importlib.import_module("markdown_it").MarkdownIt("commonmark").enable("table")
 #: One entry for each heading of each page, as theme/search.js reads them.
-SECTIONS: list[dict[str, str]] = []
+SECTIONS: list[dict[str, Any]] = []
+#: The search multiplies a section's score by the weight of its part of the menu. The parts with tasks have 1.
+PART_WEIGHTS = {"Start": 0.7, "Reference": 0.55, "Internals": 0.25, "Develop": 0.25}
+#: For the changelog, and for pages outside the menu, such as the decisions.
+BACKGROUND_WEIGHT = 0.2
 
 
 def on_config(config: Any) -> None:
@@ -42,6 +46,12 @@ def plain_text(token: Any) -> str:
     return str(token.content) if token.type == "fence" else ""
 
 
+def weight_of(page: Any) -> float:
+    if page.parent is None or page.url.startswith("CHANGELOG"):
+        return BACKGROUND_WEIGHT
+    return PART_WEIGHTS.get(page.parent.title, 1)
+
+
 def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
     """Leaves the page's HTML and headings in `page.meta` for the theme, and gives MkDocs nothing to parse."""
     tokens = PARSER.parse(markdown)
@@ -56,7 +66,8 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
             anchor = f"{name}-{uses[name]}" if uses[name] else name
             uses[name] += 1
             token.attrSet("id", anchor)
-            SECTIONS.append({"url": f"{page.url}#{anchor}", "page": title, "heading": heading, "text": ""})
+            SECTIONS.append({"url": f"{page.url}#{anchor}", "page": title, "heading": heading, "text": "",
+                             "weight": weight_of(page)})
             if token.tag == "h2":
                 headings.append((anchor, heading))
         elif tokens[position - 1].type != "heading_open" and (text := plain_text(token)):

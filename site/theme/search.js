@@ -8,26 +8,67 @@
 const RESULTS_MAX = 40;
 const EXCERPT_LENGTH = 260;
 
+/** Operators and the manual use several words for these things. */
+const SPELLINGS = Object.entries({
+  backup: /\bback up\b/g,
+  rollback: /\b(roll back|downgrade)\b/g,
+  setup: /\bset up\b/g,
+  forgotten: /\bforgot\b/g,
+  enable: /\bturn on\b/g,
+  tls: /\b(ssl|https)\b/g,
+  authentication: /\bauth\b/g,
+  certificate: /\bcerts?\b/g,
+});
+
 /**
- * The matching sections: first those with the exact text, such as a key or an error, and then by lunr's score.
+ * The stems of a text's words. Negations stay, because they name symptoms such as "no leader".
+ * @param {string} text
+ * @returns {string[]}
+ */
+function terms(text) {
+  const unified = SPELLINGS.reduce((result, [word, others]) => result.replace(others, word), text.toLowerCase());
+  return [...unified.match(/[a-z0-9]+/g) || []]
+    .filter((word) => word === 'no' || word === 'not' || lunr.stopWordFilter(word))
+    .map((word) => lunr.stemmer(new lunr.Token(word)).toString());
+}
+
+/**
+ * The share of `words` that `others` has too.
+ * @param {string[]} words
+ * @param {string[]} others
+ * @returns {number}
+ */
+function shareIn(words, others) {
+  return words.filter((word) => others.includes(word)).length / (words.length || 1);
+}
+
+/**
+ * The matching sections, best first. Lunr's score rises if the heading says what the query says, if the section has all
+ * the words, and if it has the exact text, such as a key or an error. The section's weight puts tasks first.
  * @param {string} query in lower case
  * @returns {Section[]}
  */
 function findSections(query) {
-  lunr.tokenizer.separator = /[^a-z0-9]+/;
+  const indexed = SECTIONS.map(({page, heading, text}, id) => ({id, page: terms(page), heading: terms(heading), text: terms(text)}));
   const builder = new lunr.Builder();
-  builder.pipeline.add(lunr.stopWordFilter, lunr.stemmer);
-  builder.searchPipeline.add(lunr.stopWordFilter, lunr.stemmer);
-  builder.field('heading', {boost: 2});
+  builder.field('page', {boost: 0.5});
+  builder.field('heading');
   builder.field('text');
-  // Design records, tests and old changes rarely answer an operator's question.
-  SECTIONS.forEach((section, id) => builder.add({...section, id}, {boost: /decisions|testing|CHANGELOG/.test(section.url) ? 0.4 : 1}));
+  indexed.forEach((entry) => builder.add(entry));
 
-  /** @type {{ref: string}[]} */
-  const matches = builder.build().search(lunr.tokenizer(query).join(' '));
-  const sections = matches.map((match) => SECTIONS[Number(match.ref)]);
-  const exact = sections.filter((section) => `${section.heading} ${section.text}`.toLowerCase().includes(query));
-  return [...new Set([...exact, ...sections])].slice(0, RESULTS_MAX);
+  const wanted = terms(query);
+  const isQuotation = /\w[-_.]\w/.test(query) || wanted.length > 3;
+  /** @type {{ref: string, score: number}[]} */
+  const matches = wanted.length ? builder.build().search(wanted.join(' ')) : [];
+  const ranked = matches.map(({ref, score}) => {
+    const section = SECTIONS[Number(ref)];
+    const {page, heading, text} = indexed[Number(ref)];
+    const isExact = `${section.heading} ${section.text}`.toLowerCase().includes(query);
+    const fit = (1 + shareIn(wanted, heading) * shareIn(heading, wanted)) * shareIn(wanted, [...page, ...heading, ...text]);
+    return {section, isQuoted: isExact && isQuotation, rank: score * fit * section.weight * (isExact ? 1.2 : 1)};
+  });
+  ranked.sort((a, b) => Number(b.isQuoted) - Number(a.isQuoted) || b.rank - a.rank);
+  return ranked.slice(0, RESULTS_MAX).map(({section}) => section);
 }
 
 /**

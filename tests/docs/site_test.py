@@ -12,6 +12,35 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts/lib"))
 from browser import Browser  # noqa: E402
 
+#: What an operator types, and the start of the first result.
+SEARCHES = {
+    "backup": "Back up",
+    "restore": "Restore databases",
+    "no leader": "Troubleshooting: There is no leader",
+    "lost quorum": "Recover the meta servers: Recover from a lost quorum",
+    "forgot admin password": "Routine tasks: Reset a forgotten admin password",
+    "replication factor": "Routine tasks: Change the replication factor",
+    "rollback": "Routine tasks: Roll back an upgrade",
+    "uninstall": "Routine tasks: Uninstall",
+    "grafana": "Routine tasks: Connect Grafana",
+    "prometheus": "Set up a production cluster: Set up Prometheus",
+    "upgrade": "Upgrade",
+    "install": "Install",
+    "add data node": "Move shards and change data nodes: Add a data node",
+    "remove meta server": "Run the meta servers: Remove a server",
+    "replace dead node": "Move shards and change data nodes: Replace a dead data node",
+    "disk full": "Troubleshooting: The disk is full",
+    "renew cert": "Security: Renew a certificate",
+    "enable ssl": "Security: Turn on TLS",
+    "enable authentication": "Security: Turn on authentication",
+    "s3 backup": "Backups in a bucket",
+    "slow query": "Troubleshooting: A query fails or is slow",
+    "ports": "Overview: Ports",
+    "alerts": "Monitoring: Alerts and dashboard",
+    "how do I move a shard": "Move shards and change data nodes: Move one shard",
+    "server does not start": "Troubleshooting: A server does not start",
+}
+
 
 class Site(unittest.TestCase):
     @classmethod
@@ -48,6 +77,11 @@ class Site(unittest.TestCase):
     def test_search_finds_words_and_exact_names(self):
         self.assertIn("Data nodes: A DELETE can deadlock a shard", self.search("deadlocked deletes")[:3])
         self.assertIn("Configuration: Shard jobs", self.search("merge-write-rate")[:2])
+
+    def test_an_operators_search_puts_the_task_first(self):
+        for text, expected in SEARCHES.items():
+            with self.subTest(text):
+                self.assertRegex(self.search(text)[0], f"^{expected}(:|$)")
 
     def test_search_takes_any_text(self):
         for text in ("zzzz: ^~ <qqqq>", "*"):
