@@ -85,8 +85,12 @@ def build(name: str, source: Path, target: Target) -> None:
     stamp.unlink(missing_ok=True)
     work.mkdir(parents=True, exist_ok=True)
     with (work / "log").open("w") as log:
-        for command in commands:
+        for step, command in enumerate(commands):
+            # OpenSSL would compile everything again after a second Configure.
+            if step == 0 and (work / "configured").exists():
+                continue
             if subprocess.run(command, cwd=work, stdout=log, stderr=log, check=False).returncode != 0:
                 raise SystemExit(f"cannot build {name} for {target.architecture}; see {log.name}")
+            (work / "configured").touch()
     stamp.write_text(recipe)
     shutil.rmtree(work)
