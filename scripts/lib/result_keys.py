@@ -16,9 +16,11 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 
-#: Inputs of every test: the product and its build. Unit tests and simulators count only where they are compiled.
-COMMON = re.compile(r"(?!.*(_test\.cc|\.md)$|src/testing/sim/.*\.(cc|h)$)"
-                    r"((src|apps|engine|include|proto|cmake)/|CMake|dev$)")
+#: The product and its build. Unit tests and simulators count only where they are compiled.
+PRODUCT = re.compile(r"(?!.*(_test\.cc|\.md)$|src/testing/sim/.*\.(cc|h)$)"
+                     r"((src|apps|engine|include|proto|cmake)/|CMake|dev$)")
+#: The product's files that the search can trace to a program. The others are inputs of every test.
+TRACED = re.compile(r"(src|apps)/(.*\.(cc|h)$|.*/CMakeLists\.txt$|admin/ui/)")
 #: Naming a folder does not name these files in it: a module path is a folder too, and packages only copy the pages.
 NAMED_SINGLY = re.compile(r".*\.md$|scripts/|bench/|docs/(?!.*\.yaml$)"
                           r"|(src|tests)/.*(\.(py|cc|h)|/CMakeLists\.txt|/run)$")
@@ -28,6 +30,7 @@ NOT_BY_TOP_FOLDER = ("deploy/ansible/", "tests/")
 PATH_VARIABLES = re.compile(r"ALMANAC_(DATA_NODE|REFERENCE_\w+|PACKAGES|TELEGRAF)")
 #: A path with an anchor, as in "page.md#heading", is a citation, and matches no file.
 WORD = re.compile(r"[\w.*/#-]+")
+INCLUDE = re.compile(r'(?m)^#include ["<](?:\.\./)*(.+?)[">]')
 
 
 def _strings(node: ast.AST) -> Iterator[str]:
@@ -68,7 +71,9 @@ class Checkout:
         listed = subprocess.check_output(["git", "ls-files", "-zco", "--exclude-standard"], cwd=root, text=True)
         self._stamps = {path: stamp for path in listed.split("\0")[:-1] if (stamp := self._stamp(path))}
         self.files = {path: _digest(root / path) for path in self._stamps}
-        self._common = set(filter(COMMON.match, self.files))
+        product = set(filter(PRODUCT.match, self.files))
+        self._traced = set(filter(TRACED.match, product))
+        self._common = product - self._traced
         self._common_key = _hash(f"{path} {self.files[path]}" for path in sorted(self._common))
         self._edges: dict[str, set[str]] = defaultdict(set)
         self._by_name: dict[str, set[str]] = defaultdict(set)
@@ -142,8 +147,8 @@ class Checkout:
 
     @functools.cache
     def _named_by(self, path: str) -> set[str]:
-        if "/Unity/" in path and path.endswith(".cxx") or path in self.files and path.endswith((".cc", ".h")):
-            names = [os.path.normpath(name) for name in re.findall(r'(?m)^#include "(?:\.\./)*(.+)"', self.text(path))]
+        if re.search(r"/Unity/.*\.cxx$|/cmake_pch\.hxx$", path) or path in self.files and path.endswith((".cc", ".h")):
+            names = [os.path.normpath(name) for name in INCLUDE.findall(self.text(path))]
             included = {file for name in names for file in self._by_name.get(os.path.basename(name), ())
                         if f"{self.root}/{file}".endswith(name)}
             return included | {str(folder / "CMakeLists.txt") for folder in Path(path).parents}
@@ -172,11 +177,14 @@ class Checkout:
     def inputs(self, command: Iterable[str], build: str) -> set[str]:
         """The files that a command with relative paths needs, besides the common ones."""
         pending: set[str] = set()
-        for word in WORD.findall(" ".join(command)):
+        words = WORD.findall(" ".join(command))
+        for word in words:
             pending.update(self._at(word), self.modules.get(word, ()) if word.endswith("_test") else ())
             if word.startswith(f"{build}/bundle/"):
                 pending.add("cmake/packages.cmake")
-        return set().union(*(self._reached_from(path, build) for path in pending))
+        # A script can start any program of the build, also one that its command does not name.
+        is_compiled = words[0].startswith(f"{build}/") and words[0] in self._edges
+        return set().union(() if is_compiled else self._traced, *(self._reached_from(path, build) for path in pending))
 
     @functools.cache
     def _variable(self, name: str, value: str) -> tuple[set[str], str]:

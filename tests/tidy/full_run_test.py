@@ -37,9 +37,11 @@ exec ctest --test-dir build
     "scripts/test_plan": "#!/bin/sh\ncat $3/tests.json 2>/dev/null || echo []",
     f"{BUILD}/tests.json": json.dumps([{"name": name, "command": command.split(), "properties": {"LABELS": ["long"]}}
                                        for name, command in COMMANDS.items()]),
-    f"{BUILD}/build.ninja": 'build tests/seeds: LINK a.o\n'
+    f"{BUILD}/build.ninja": 'build tests/seeds: LINK a.o | libraft.a\n'
+                            'build libraft.a: AR b.o\nbuild b.o: CXX @/src/raft/a.cc\n'
                             f'build a.o: CXX @/{BUILD}/Unity/a.cxx || x\n  DEFINES = -DA=\\"@/docs/format.md\\"\n',
     f"{BUILD}/Unity/a.cxx": '#include "@/tests/seeds.cc"',
+    "src/raft/a.cc": '#include "base/a.h"',
     "tests/seeds.cc": '#include "testing/sim/world.h"',
     "tests/jobs/moves_test.py": '"""See docs/other.md."""\nimport kit\nPath(ROOT, "tests", "jobs"), "other.md#a"\n',
     "tests/kits/kit.py": 'follow("steps.md"), ROOT / "conf" / "a", f"{name}.cc", os.environ["ALMANAC_DATA_NODE"]',
@@ -82,7 +84,8 @@ class Keys(Repository):
     def test_a_file_voids_exactly_the_tests_that_need_it(self):
         for paths, voided in (
                 ("CHANGELOG.md docs/other.md src/a_test.cc tests/jobs/other_test.py", set()),
-                ("src/a.cc src/new.h CMakePresets.json", {*COMMANDS, "static"}),
+                ("src/raft/a.cc src/base/a.h src/raft/CMakeLists.txt CMakePresets.json", {*COMMANDS, "static"}),
+                ("src/a.cc src/ctl/new.h src/ctl/CMakeLists.txt", {*COMMANDS, "static"} - {SEEDS}),
                 ("tests/kits/kit.py tests/kits/client.cc docs/steps.md deploy/step.sh conf/a", {REAL, FAKE}),
                 ("build/influxd build/influxd-meta", {REAL, FAKE, "static"}),
                 ("tests/seeds.cc src/testing/sim/world.h docs/format.md", {SEEDS}),
