@@ -24,6 +24,17 @@ TLS_CONTEXT = None
 #: Put before every influxd-ctl command, and into its environment.
 CTL_FLAGS = []
 CTL_ENVIRONMENT = {}
+#: The factor for deadlines that only detect a hang. `./dev test` sets it.
+PATIENCE = float(os.environ.get("ALMANAC_PATIENCE") or 1)
+
+
+class Exactly(float):
+    """Seconds that PATIENCE does not scale: a promised time, or a wait that is meant to expire.
+    Arithmetic gives a plain number again."""
+
+
+def patiently(seconds: float) -> float:
+    return seconds if isinstance(seconds, Exactly) else Exactly(seconds * PATIENCE)
 
 
 class ClusterError(Exception):
@@ -54,7 +65,9 @@ def free_port():
 
 
 def wait_for(what, condition, seconds=15, interval=0.01):
-    """Asks until `condition` returns something true, and returns that; a ClusterError names `what` after `seconds`."""
+    """Asks until `condition` returns something true, and returns that; a ClusterError names `what` after `seconds`.
+    PATIENCE scales them, unless they are Exactly."""
+    seconds = patiently(seconds)
     deadline = time.monotonic() + seconds
     last = None
     while time.monotonic() < deadline:
@@ -65,7 +78,7 @@ def wait_for(what, condition, seconds=15, interval=0.01):
         except (OSError, http.client.HTTPException, ValueError) as e:
             last = e
         time.sleep(interval)
-    raise ClusterError("not within %s s: %s%s" % (seconds, what, " (%r)" % last if last else ""))
+    raise ClusterError("not within %g s: %s%s" % (seconds, what, " (%r)" % last if last else ""))
 
 
 def connect(address, timeout):
@@ -222,7 +235,7 @@ class Cluster:
         if kind is None and self.own_root:
             shutil.rmtree(self.root, ignore_errors=True)
 
-    def ctl(self, *args, bind=None, timeout=90):
+    def ctl(self, *args, bind=None, timeout=patiently(90)):
         """influxd-ctl -> subprocess.CompletedProcess."""
         command = [os.path.join(self.bin_dir, "influxd-ctl"), "-bind", bind or self.nodes[0].http,
                    *CTL_FLAGS, *args]
@@ -242,7 +255,7 @@ class Cluster:
 
     def add_meta(self, node, bind=None, seconds=30):
         """Joins it. What an election cuts short is repeated: to join twice is to join once."""
-        deadline = time.monotonic() + seconds
+        deadline = time.monotonic() + patiently(seconds)
         while True:
             done = self.ctl("add-meta", node.http, bind=bind)
             if done.returncode == 0:

@@ -33,7 +33,7 @@ FAULTS = 3
 #: A run that acknowledged less than this proves nothing.
 ANSWERS_MIN = 150
 #: After the last fault each client must get something done within this.
-RECOVERY_SECONDS = 20
+RECOVERY_SECONDS = pc.Exactly(20)
 
 
 class Server(pc.Node):

@@ -35,7 +35,7 @@ SETTINGS = dict(harness.QUICK, **{"lease-duration": "%dms" % (1000 * DURATION)})
 #: What a run must show for each kill, or it proves nothing.
 ANSWERS_MIN, GRANTS_MIN, HOLDERS_MIN = 50, 4, 0.5
 #: Within this after a kill somebody must be granted something.
-RECOVERY_SECONDS = 20
+RECOVERY_SECONDS = pc.Exactly(20)
 
 
 class NotDone(Exception):

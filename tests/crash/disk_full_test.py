@@ -26,7 +26,7 @@ CLIENTS = 3
 CYCLES = {"tmpfs": ["follower", "leader", "majority", "all"], "ext4": ["leader", "all", "follower"]}
 CYCLES_OF_ONE = 3
 #: Within which a server is back when there is room.
-BACK_SECONDS = 10
+BACK_SECONDS = pc.Exactly(10)
 FULL = "the disk of this member is full"
 
 

@@ -39,7 +39,7 @@ class Restart(unittest.TestCase):
             second.kill()
             second.start(wait=False)
             with self.assertRaisesRegex(scenario.pc.ClusterError, "not within"):
-                second.wait_up(1.5)
+                second.wait_up(scenario.pc.Exactly(1.5))
             cluster.start_all()
             second.wait_up()
             second.write("db", data_node.points(10, START + DAY), consistency="all", timeout=40)

@@ -78,7 +78,7 @@ class OtherDisks(Case):
                 self.swap(swapped, volume)
                 self.assertNotEqual(status(self.cluster)["verdict"], "ok")
                 self.wait_for_job(2)
-                self.cluster.wait_for_count(DATABASE, 100, 5)
+                self.cluster.wait_for_count(DATABASE, 100, pc.Exactly(5))
                 self.assertRegex(self.assert_ends(2, "refused"), "(?s)strays delete.*merge.*bring them back")
                 self.assertEqual(numbers_on(kept), list(range(1000, 1100)))
                 advice = {reason["code"]: reason["do"] for reason in status(self.cluster)["reasons"]}
@@ -110,7 +110,7 @@ class OtherDisks(Case):
         self.wait_readiness(swapped, "incomplete")
         self.assertIn("shards-under-replicated", codes(status(self.cluster)))
         self.assertIn("strays delete", self.assert_ends(self.start("heal"), "refused"))
-        self.cluster.wait_for_count(DATABASE, 0, 5)
+        self.cluster.wait_for_count(DATABASE, 0, pc.Exactly(5))
 
     def test_a_snapshot_from_before_the_last_start_is_an_old_disk(self):
         kept, restored = self.begin_marked()
@@ -250,7 +250,7 @@ class SameDisks(Case):
         dropped.wipe_shard(2)   # As a DROP DATABASE does that reaches only this node.
         write(range(100, 160))
         began = time.monotonic()
-        self.wait_advice_on_deletes(90)
+        self.wait_advice_on_deletes(pc.Exactly(90))
         print(f"reported after {time.monotonic() - began:.0f} s")
         self.assertEqual(self.jobs(), [])
 

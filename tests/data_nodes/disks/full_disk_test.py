@@ -26,7 +26,7 @@ class FullDisks(job_kit.JobCase):
             self.write_more(source, range(first, first + 1000))
         self.wait_job(job, "names the destination", lambda state: destination.tcp in state["waiting"])
         with self.assertRaises(pc.ClusterError):
-            self.wait_removed(source, seconds=10)
+            self.wait_removed(source, seconds=pc.Exactly(10))
         disk_kit.restart(destination, lambda: disk_kit.free(destination))
         self.assert_ends(job)
         self.assert_only_on([destination], range(6000))

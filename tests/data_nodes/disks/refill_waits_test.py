@@ -48,7 +48,8 @@ class DelayedDeletion(tls_kit.TlsCase):
         return kept, emptied
 
     def wait_old_shards(self, what, shards):
-        pc.wait_for(what, lambda: set(range(1, OLD_SHARDS + 1)) <= set(shards()), self.deletes_at - time.time(), 0.3)
+        pc.wait_for(what, lambda: set(range(1, OLD_SHARDS + 1)) <= set(shards()),
+                    pc.Exactly(self.deletes_at - time.time()), 0.3)
         print(f"{what} after {time.time() - self.began:.0f} s; deletion after {self.deletes_at - self.began:.0f} s")
 
     def check_the_deletion_waits(self, kept, emptied):
@@ -58,7 +59,7 @@ class DelayedDeletion(tls_kit.TlsCase):
         self.assertGreaterEqual(datetime.datetime.fromisoformat(found[1]).timestamp(), self.deletes_at)
         pc.wait_for("the current shard joins", lambda: emptied in self.owners(OLD_SHARDS + 1), 5 * MARGIN, 0.3)
         self.assertGreater(time.time(), self.deletes_at)
-        self.assert_ends(1, seconds=2 * MARGIN)
+        self.assert_ends(1, seconds=pc.Exactly(2 * MARGIN))
         self.assert_only_on([kept, emptied], range(51), OLD_SHARDS + 1)
 
     def test_shards_join_at_once_if_every_node_owns_the_database(self):
@@ -70,7 +71,7 @@ class DelayedDeletion(tls_kit.TlsCase):
 
     def test_otherwise_they_are_copied_and_join_later_with_a_warning(self):
         kept, emptied = self.replace_disk_before_a_new_group(3, "inmem")
-        pc.wait_for("two shards are copied", lambda: OLD_SHARDS - 1 in emptied.shards(), MARGIN, 0.2)
+        pc.wait_for("two shards are copied", lambda: OLD_SHARDS - 1 in emptied.shards(), pc.Exactly(MARGIN), 0.2)
         self.assertEqual(self.owners(OLD_SHARDS), {kept})
         kept.write(DATABASE, lines([50], OLD_SHARDS - 1))
         self.wait_old_shards("the old shards are copied", emptied.shards)

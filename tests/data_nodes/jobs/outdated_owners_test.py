@@ -19,7 +19,7 @@ RESTORE = ("restore", "-meta-only-overwrite-force")
 DAYS = 4
 POINTS = 100
 #: The promise is 10 s; the rest is for a loaded machine. Listings otherwise last 30 s.
-REPORT_SECONDS = 15
+REPORT_SECONDS = pc.Exactly(15)
 #: Two census rounds, in which the leader would have adopted a copy.
 TWO_ROUNDS_SECONDS = 7
 

@@ -151,7 +151,7 @@ class UnderWrites(unittest.TestCase):
                 pc.wait_for("self-healing is suspended",
                             lambda: "2 of 3 data nodes are down" in cluster.answer("jobs")["self-healing"], 30, 0.3)
                 with self.assertRaises(pc.ClusterError):
-                    pc.wait_for("a job starts", lambda: cluster.answer("jobs")["jobs"], 7, 0.5)
+                    pc.wait_for("a job starts", lambda: cluster.answer("jobs")["jobs"], pc.Exactly(7), 0.5)
                 returning.start()
                 pc.wait_for("the dead node owns nothing", lambda: not cluster.owned_by(dead), 90, 0.5)
                 self.assertEqual([(job["description"], job["shards"]) for job in cluster.answer("jobs")["jobs"]],

@@ -9,8 +9,8 @@ import scenario
 from scenario import data_node, harness, pc
 
 #: The limits that the manual promises, in seconds.
-WORKS_AGAIN = 10
-QUERIES_AGAIN = 20
+WORKS_AGAIN = pc.Exactly(10)
+QUERIES_AGAIN = pc.Exactly(20)
 
 AS_DATA_NODE = {"User-Agent": "InfluxDB Meta Client"}
 

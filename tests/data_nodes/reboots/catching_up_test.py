@@ -33,7 +33,7 @@ class CatchingUp(VolumeCase):
                 written += 800
                 stopped.start()
                 pc.wait_for("the leader sees the return", lambda: self.readiness(stopped.tcp) == "catching-up"
-                            or len(numbers_on(stopped)) == written, 10, 0.1)
+                            or len(numbers_on(stopped)) == written, pc.Exactly(10), 0.1)
                 found = status(self.cluster)
                 if len(numbers_on(stopped)) < written:
                     return found

@@ -158,7 +158,7 @@ class Maintenance(unittest.TestCase):
                 self.succeeds(cluster, "end", node)
             self.succeeds(cluster, "start", nodes[0], "-for", "6s")
             self.succeeds(cluster, "start", nodes[1])
-            pc.wait_for("the first node is back", lambda: readiness(cluster, nodes[0]) == "ok", 10, 0.2)
+            pc.wait_for("the first node is back", lambda: readiness(cluster, nodes[0]) == "ok", pc.Exactly(10), 0.2)
 
     def test_a_start_that_fails_after_its_delay_removes_its_mark(self):
         with kit.Cluster(1) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
@@ -171,7 +171,7 @@ class Maintenance(unittest.TestCase):
             second.kill()
             self.assertEqual(started.result().returncode, 1, started.result())
             self.assertIn(second.tcp + " is down", started.result().stderr)
-            pc.wait_for("the mark is gone", lambda: readiness(cluster, first) == "ok", 10, 0.2)
+            pc.wait_for("the mark is gone", lambda: readiness(cluster, first) == "ok", pc.Exactly(10), 0.2)
 
     def test_force_accepts_unreplicated_shards_but_no_job(self):
         with kit.Cluster(1, {"move-grace": "1h"}) as cluster:

@@ -22,7 +22,7 @@ import network  # noqa: E402
 
 ADMIN, READER = ("admin", "secret"), ("reader", "secret")
 #: Go's keep-alive gives up after 30 s and nine probes, which are 15 s or 30 s apart.
-VANISHED_SECONDS = 330
+VANISHED_SECONDS = pc.Exactly(330)
 REAL_HOST = "127.0.0.2"
 
 

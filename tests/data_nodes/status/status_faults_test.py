@@ -96,7 +96,7 @@ class World:
             if not holds(found := self.unaided_status()):
                 raise ValueError(found["reasons"])
             return found
-        return pc.wait_for(what, reached, seconds, 0.5)
+        return pc.wait_for(what, reached, pc.Exactly(seconds), 0.5)
 
 
 def flush_in_vain(node):

@@ -22,9 +22,9 @@ HUNG_SECONDS = 130
 #: For the jobs and commands to end, once the nodes have restarted.
 FINISH_SECONDS = 150
 #: For the leader to merge and delete the copies that jobs have left. It may also keep them.
-LEFTOVER_SECONDS = 10
+LEFTOVER_SECONDS = pc.Exactly(10)
 #: For the leader to notice that a shard is back. It looks every 10 seconds.
-FOUND_SECONDS = 40
+FOUND_SECONDS = pc.Exactly(40)
 
 
 @dataclasses.dataclass
@@ -139,7 +139,7 @@ def _judge_after_restart(stage: Stage) -> None:
     deadline = time.monotonic() + FINISH_SECONDS
     _wait_for_tools(stage, FINISH_SECONDS)
     with contextlib.suppress(pc.ClusterError):
-        pc.wait_for("the jobs end", lambda: not stage.has_active_jobs(), deadline - time.monotonic(), 0.5)
+        pc.wait_for("the jobs end", lambda: not stage.has_active_jobs(), pc.Exactly(deadline - time.monotonic()), 0.5)
     active = {task["shard"]: task for task in stage.tasks() if task["step"] != "finished"}
     successes = _successes(stage)
     stage.wait_listed()

@@ -163,7 +163,7 @@ class Stage(contextlib.ExitStack):
         node.start(wait=False)
         while node.alive() and time.monotonic() - injector.active_at < SILENT_SECONDS:
             with contextlib.suppress(pc.ClusterError):
-                node.wait_up(0.5)
+                node.wait_up(pc.Exactly(0.5))
                 return True
         return False
 
