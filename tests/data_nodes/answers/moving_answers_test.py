@@ -6,6 +6,8 @@ Real nodes are compared with a single node. The fake can only count, so the test
 Behind gateways, the database is spread.
 """
 import collections
+import concurrent.futures
+import contextlib
 import time
 
 import answers_kit
@@ -37,6 +39,7 @@ class Case(volume_kit.VolumeCase):
 
     def write_groups(self, count):
         self.days, self.points, self.wrong = 0, 0, collections.Counter()
+        self.asked_during = set()
         for _ in range(count):
             self.write_new_group()
         self.cluster.let_the_leader_see()
@@ -79,6 +82,8 @@ class Case(volume_kit.VolumeCase):
         leader = self.cluster.leader()
         ready = [node for node in self.judge.members()
                  if pc.request(leader.http, "GET", f"/data-ready?node={node.tcp}")[0] == 200]
+        if ready:
+            self.asked_during.update(job["id"] for job in self.jobs() if not job["finished"])
         for node in ready:
             self.judge.asked += 1
             if (count := node.count(DATABASE)) != self.points:
@@ -87,18 +92,35 @@ class Case(volume_kit.VolumeCase):
             self.wrong += self.judge.differences(answers_kit.SELECTIVE, 1, ready)
 
     def ask_until(self, what, holds):
-        deadline = time.monotonic() + 240
+        deadline = time.monotonic() + pc.patiently(240)
         while not holds():
             self.assertLess(time.monotonic(), deadline, f"{what}: {self.jobs()}")
             self.ask()
 
-    def ask_until_joined(self, node):
-        self.ask_until(f"{node.name} joins", lambda: node in self.owner_sets()[0])
+    def has_joined(self, node):
+        return node in self.owner_sets()[0]
+
+    @contextlib.contextmanager
+    def paused(self, job, when=lambda: True):
+        """Asks until the job has come so far, and holds it there, so that it cannot end during the block."""
+        def pause():
+            pc.wait_for(f"job {job} is ready for its pause", lambda: len(self.jobs()) >= job and when(), 240, 0.05)
+            self.cluster.must("jobs", "pause", str(job))
+        # Another thread watches, because one round of queries can outlast the job.
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            pausing = pool.submit(pause)
+            self.ask_until(f"job {job} is paused", pausing.done)
+            pausing.result()
+        yield
+        self.ask()
+        self.cluster.must("jobs", "resume", str(job))
+
+    def paused_while_copying(self, job):
+        return self.paused(job, lambda: self.job(job)["percent"] > 0)
 
     def ask_to_the_end(self, job, owners=None, state="done"):
-        asked = self.judge.asked
         self.ask_until(f"job {job} ends", lambda: self.job(job)["finished"])
-        self.assertGreater(self.judge.asked, asked, "no query ran during the job")
+        self.assertIn(job, self.asked_during, "no query ran during the job")
         self.ask()
         print(f"job {job}: {self.wrong.total()} of {self.judge.asked} answers were wrong so far", flush=True)
         self.assertEqual(self.job(job)["state"], state, self.job(job))
@@ -108,12 +130,9 @@ class Case(volume_kit.VolumeCase):
 
     def disturb_before_the_join(self, job):
         """The job is paused, because a destination lacks the newest writes for a moment after its join."""
-        self.wait_job(job, "has copied a shard", lambda found: found["percent"] > 0)
-        self.cluster.must("jobs", "pause", str(job))
-        self.write_new_group()
-        self.delete_points()
-        self.ask()
-        self.cluster.must("jobs", "resume", str(job))
+        with self.paused_while_copying(job):
+            self.write_new_group()
+            self.delete_points()
 
 
 class Moves(Case):
@@ -122,9 +141,9 @@ class Moves(Case):
         self.choose_homes(third, fourth)
         job = self.start("rebalance")
         self.disturb_before_the_join(job)
-        self.ask_until_joined(third)
-        self.write_new_group()
-        self.change_leader()
+        with self.paused(job, lambda: self.has_joined(third)):
+            self.write_new_group()
+            self.change_leader()
         self.ask_to_the_end(job, (third, fourth))
         for node in (first, second):
             self.assertEqual(node.shards().keys() & self.cluster.shards(DATABASE), set())
@@ -135,10 +154,11 @@ class Moves(Case):
         for has_joined in (False, True):
             job = self.start("rebalance")
             if has_joined:
-                self.ask_until_joined(third)
-                self.write_new_group()
+                with self.paused(job, lambda: self.has_joined(third)):
+                    self.write_new_group()
             else:
-                self.wait_job(job, "has copied a shard", lambda found: found["percent"] > 0)
+                with self.paused_while_copying(job):
+                    self.ask()
             self.cluster.must("jobs", "cancel", str(job))
             self.ask_to_the_end(job, (first, second), "cancelled")
 
@@ -148,7 +168,7 @@ class Moves(Case):
         (heir,) = (node for node in self.cluster.data if node.tcp == self.job(job)["tasks"][0]["dest"])
         self.disturb_before_the_join(job)
         self.change_leader()
-        self.ask_until_joined(heir)
+        self.ask_until(f"{heir.name} joins", lambda: self.has_joined(heir))
         self.write_new_group()
         self.ask_to_the_end(job, (second, heir))
 
@@ -160,7 +180,8 @@ class Moves(Case):
             if factor == 3:
                 self.disturb_before_the_join(job)
             else:
-                self.write_new_group()
+                with self.paused(job):
+                    self.write_new_group()
             self.ask_to_the_end(job, owners)
 
     def test_a_heal(self):
@@ -169,9 +190,9 @@ class Moves(Case):
         self.cluster.wait_down(second)
         job = self.start("heal")
         (heir,) = (node for node in self.cluster.data if node.tcp == self.job(job)["tasks"][0]["dest"])
-        self.ask_until_joined(heir)
-        self.write_new_group("one")
-        self.change_leader()
+        with self.paused(job, lambda: self.has_joined(heir)):
+            self.write_new_group("one")
+            self.change_leader()
         self.ask_to_the_end(job, (first, heir))
 
 
@@ -184,8 +205,11 @@ class Refills(Case):
         first, second, *_ = self.begin_together({"auto-refill": "true"})
         disk_kit.restart(second, second.wipe)
         job = self.wait_for_job()
+        self.cluster.must("jobs", "pause", str(job))
         self.wait_for_metadata()
         self.write_new_group()
+        self.ask()
+        self.cluster.must("jobs", "resume", str(job))
         self.change_leader()
         self.ask_to_the_end(job, (first, second))
 
@@ -198,8 +222,8 @@ class BehindGateways(Case, gateway_kit.GatewayCase):
         nodes = self.begin_spread(layout, 3)
         self.write_groups(4)
         job = self.start("drain", nodes[0].tcp)
-        self.ask_until("a copy has begun", lambda: self.job(job)["percent"] > 0)
-        self.write_new_group()
+        with self.paused_while_copying(job):
+            self.write_new_group()
         self.change_leader()
         self.ask_to_the_end(job)
         self.assertEqual(self.cluster.owned_by(nodes[0]), set())
@@ -220,8 +244,8 @@ class BehindGateways(Case, gateway_kit.GatewayCase):
         self.cluster.let_the_leader_see()
         job = len(self.jobs()) + 1
         disk_kit.restart(emptied, emptied.wipe)
-        self.ask_until("the refill starts", lambda: len(self.jobs()) >= job)
-        self.change_leader()
+        with self.paused(job):
+            self.change_leader()
         self.ask_to_the_end(job)
         self.wait_all_fit()
         dead.kill()
@@ -259,11 +283,11 @@ class OldVolumes(Case):
         self.swap(second, volume)
         self.wait_readiness(second, "incomplete")
         self.tasks(self.start("heal"), 120)
-        self.cluster.wait_for_count(DATABASE, POINTS, 5)
+        self.cluster.wait_for_count(DATABASE, POINTS, pc.Exactly(5))
         self.assert_ends(self.start("strays", "delete", second.tcp))
         self.assert_ends(self.start("heal"))
         self.assertEqual(set(self.owner_sets()), {frozenset((first, second))})
-        self.cluster.wait_for_count(DATABASE, POINTS, 5)
+        self.cluster.wait_for_count(DATABASE, POINTS, pc.Exactly(5))
 
 
 class Costs(volume_kit.VolumeCase):

@@ -7,6 +7,7 @@ import os
 import re
 import time
 import unittest
+from pathlib import Path
 from unittest import mock
 
 import operator_kit as kit
@@ -18,6 +19,8 @@ from status_kit import codes, status, wait_status
 TODAY = time.time_ns() // DAY * DAY
 OLD = TODAY - 40 * DAY
 HOSTS = 200
+#: The points of one measurement in three files and the cache.
+CURRENT_POINTS = 4 * HOSTS - 50
 COLD_SECONDS = 10
 
 
@@ -52,18 +55,23 @@ def delete_notes(found):
 
 
 class HungDelete(unittest.TestCase):
-    def hang(self, cluster, receiver, hung):
-        """Returns a database and a statement that `receiver` has executed, and `hung` only in part."""
+    def hang(self, cluster, receiver, hung, discarded):
+        """Returns a database and a statement that `receiver` has executed, and `hung` only in part, and when it began.
+        The first `discarded` attempts count as failed."""
         statement = f"DELETE FROM cpu WHERE time < {TODAY - DAY}"
-        for attempt in range(5):
+        for attempt in range(20):
             cluster.create_database(database := f"db{attempt}")
             for day in range(8):
                 receiver.write(database, lines(OLD + day * DAY, 10), consistency="all")
             fill_three_files(cluster, database, TODAY, [hung])
             receiver.write(database, lines(TODAY + 10), consistency="all")
+            began = time.monotonic()
+            # A timeout alone can also come from a busy machine.
+            has_hung = hangs(receiver, statement, database) and (not scenario.REAL or is_deadlocked(hung))
+            has_deleted = receiver.count(database, "cpu") == CURRENT_POINTS
             # A real node visits its shards in a random order, and may come to the current one last.
-            if hangs(receiver, statement, database) and hung.count(database, "cpu") > receiver.count(database, "cpu"):
-                return database, statement
+            if has_hung and has_deleted and hung.count(database, "cpu") > CURRENT_POINTS and attempt >= discarded:
+                return database, statement, began
             # The receiver restarts too, because its next writes would fail on pooled connections that have ended.
             for node in (hung, receiver):
                 node.kill()
@@ -78,8 +86,8 @@ class HungDelete(unittest.TestCase):
             (receiver,) = cluster.form().join_data(1, settings)
             (hung,) = cluster.join_data(1, settings if scenario.REAL else
                                         dataclasses.replace(settings, extra={"fake": {"hangs-in-deletes": True}}))
-            database, statement = self.hang(cluster, receiver, hung)
-            began, remaining = time.monotonic() - 8, receiver.count(database, "cpu")
+            # One index always needs a second attempt, so that the recovery does not run only by chance.
+            database, statement, began = self.hang(cluster, receiver, hung, discarded=INDEXES.index(index))
 
             def is_named(found):
                 self.assertNotIn("replicas-incomplete", codes(found), found["reasons"])
@@ -93,14 +101,14 @@ class HungDelete(unittest.TestCase):
                 self.assertEqual((is_deadlocked(receiver), is_deadlocked(hung)), (False, True))
 
             cluster.ctl("heal", *kit.TO_THE_END, timeout=100)
-            self.assertEqual(receiver.count(database, "cpu"), remaining)
+            self.assertEqual(receiver.count(database, "cpu"), CURRENT_POINTS)
             self.assertNotIn("replicas-incomplete", codes(status(cluster)))
 
             hung.kill()
             hung.settings = settings
             hung.start().flush_shard(max(cluster.shards(database)))
-            self.assertFalse(hangs(receiver, statement, database, 30))
-            self.assertEqual([node.count(database, "cpu") for node in cluster.data], [remaining] * 2)
+            self.assertFalse(hangs(receiver, statement, database, pc.patiently(30)))
+            self.assertEqual([node.count(database, "cpu") for node in cluster.data], [CURRENT_POINTS] * 2)
             wait_status(cluster, "the note ends",
                         lambda found: found["verdict"] == "ok" and not delete_notes(found), 60, 1)
 
@@ -134,14 +142,20 @@ class Advice(unittest.TestCase):
             before = self.prepare(cluster, database := f"db{number}")
             if "time" in statement:
                 flush(cluster, database)
-            self.assertFalse(hangs(node, statement.format(min(cluster.shards(database))), database, 30), statement)
+            statement = statement.format(min(cluster.shards(database)))
+            self.assertFalse(hangs(node, statement, database, pc.patiently(30)), statement)
             self.assertEqual([each.count(database, "cpu") for each in cluster.data], [before - deleted] * 2, statement)
 
     def compare(self, cluster, database):
         cluster.must("entropy", "show", str(max(cluster.shards(database))))
 
     def wait_until_cold(self, cluster, database):
-        time.sleep(COLD_SECONDS + 3)
+        """A node deletes its log's segments once it has flushed their points."""
+        for node in cluster.data:
+            log = Path(node.root, "wal", database)
+            self.assertTrue(log.is_dir(), log)
+            pc.wait_for(f"{node.name} flushes its cache",
+                        lambda log=log: not any(segment.stat().st_size for segment in log.rglob("*.wal")), 60, 0.2)
 
     def test_the_safe_statements_end(self):
         for index in INDEXES:
@@ -156,7 +170,8 @@ class Advice(unittest.TestCase):
     def test_a_delete_of_old_points_hangs_without_the_advice(self):
         def has_hung(cluster):
             self.prepare(cluster, database := f"db{time.time_ns()}")
-            return hangs(cluster.data[0], f"DELETE FROM cpu WHERE time < {OLD + DAY}", database)
+            return (hangs(cluster.data[0], f"DELETE FROM cpu WHERE time < {OLD + DAY}", database)
+                    and any(is_deadlocked(node) for node in cluster.data))
         for index in INDEXES:
             with self.subTest(index), kit.Cluster(1) as cluster:
                 cluster.form().join_data(2, dataclasses.replace(kit.QUICK, index=index))
