@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # One test a row of the mission: the built programs, and what a user of them sees.
-if(NOT TARGET influxd-meta OR NOT TARGET influxd-ctl)
+if(NOT TARGET influxd-meta OR NOT TARGET influxd-ctl OR NOT TARGET almanac-fake-data-node)
   return()
 endif()
 
@@ -12,7 +12,7 @@ function(almanac_mission_test file)
     add_test(NAME mission_${row}
              COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}.py
                      --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta>
-                     $<TARGET_FILE:influxd-ctl> -- ${row})
+                     $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node> -- ${row})
     set_tests_properties(mission_${row} PROPERTIES LABELS mission TIMEOUT 300)
   endforeach()
 endfunction()
