@@ -57,6 +57,7 @@ install(FILES ${CMAKE_BINARY_DIR}/share/_influxd-ctl DESTINATION share/zsh/vendo
 install(TARGETS influxd-gateway RUNTIME COMPONENT gateway)
 install(FILES ${CMAKE_BINARY_DIR}/share/influxd-gateway.8.gz DESTINATION share/man/man8 COMPONENT gateway)
 install(PROGRAMS ${CMAKE_SOURCE_DIR}/packaging/gateway-redirect DESTINATION libexec/almanac COMPONENT gateway)
+install(PROGRAMS ${CMAKE_SOURCE_DIR}/packaging/gateway-refusal DESTINATION libexec/almanac COMPONENT gateway)
 configure_file(${CMAKE_SOURCE_DIR}/packaging/install_gateway.cmake.in ${CMAKE_BINARY_DIR}/bundle/install_gateway.cmake @ONLY)
 install(SCRIPT ${CMAKE_BINARY_DIR}/bundle/install_gateway.cmake COMPONENT gateway)
 install(FILES ${CMAKE_SOURCE_DIR}/docs/gateway.md ${CMAKE_SOURCE_DIR}/docs/gateway_setup.md

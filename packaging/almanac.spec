@@ -104,7 +104,7 @@ if %{has_systemd} && systemctl --quiet is-active influxd-gateway.service; then
 fi
 
 %preun gateway
-if [ "$1" = 0 ] && %{has_systemd}; then systemctl disable --now influxd-gateway.service influxd-repair.service || :; fi
+if [ "$1" = 0 ] && %{has_systemd}; then systemctl disable --now influxd-gateway.service influxd-gateway-refusal.socket influxd-repair.service || :; fi
 
 %postun gateway
 %{reload_units}

@@ -66,6 +66,8 @@ class Installed(unittest.TestCase):
         for path in ("bin/influxd-meta", "bin/influxd-ctl", "bin/influxd_ctl", "lib/systemd/system/influxd-meta.service",
                      "lib/systemd/system/influxd-backup.timer", "bin/influxd-gateway", "libexec/almanac/gateway-redirect",
                      "lib/systemd/system/influxd-gateway-redirect.service",
+                     "libexec/almanac/gateway-refusal", "lib/systemd/system/influxd-gateway-refusal.socket",
+                     "lib/systemd/system/influxd-gateway-refusal@.service",
                      "share/man/man8/influxd-meta.8.gz", "share/man/man1/influxd-ctl.1.gz",
                      "share/man/man1/influxd_ctl.1.gz", "share/bash-completion/completions/influxd-ctl",
                      "share/bash-completion/completions/influxd_ctl", "share/zsh/vendor-completions/_influxd-ctl",
