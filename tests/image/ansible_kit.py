@@ -257,6 +257,7 @@ class SiteTest(unittest.TestCase):
         for name in names:
             self.assertIn("almanac_gateway_node_up 1",
                           self.admin.shell(f"{production.CURL} https://{name}:8088/metrics"))
+            self.hosts[name].shell("systemctl is-active influxd-gateway-refusal.socket")
 
     def boot_rebooting_hosts(self):
         for host in self.hosts.values():

@@ -17,6 +17,7 @@ from .site import Site, address, host_of
 EXAMPLES = Path("/usr/share/almanac/examples")
 
 _GATEWAY_DROP_IN = f"[Service]\nEnvironment=SSL_CERT_FILE={AUTHORITY}\n"
+_REFUSAL_DROP_IN = "[Unit]\nWants=influxd-gateway-refusal.socket\n"
 _BALANCER_SOCKET = f"""
 # Through this socket, the playbooks check the servers above and update their addresses.
 global
@@ -52,7 +53,8 @@ def node(site: Site, host: str, service: str) -> Json:
             files[REPAIR_SCRIPT] = script
         files[DATA_UNIT] = configs.stamped(example(site, "influxdb.service"))
         if site.options["gateways"]:
-            files["/etc/systemd/system/influxd-gateway.service.d/almanac.conf"] = _GATEWAY_DROP_IN
+            files["/etc/systemd/system/influxd-gateway.service.d/almanac.conf"] = (
+                _GATEWAY_DROP_IN + (_REFUSAL_DROP_IN if site.options["refusal"] else ""))
             # A change of the servers is no reason to restart a data node, so this file follows with its next update.
             servers = ",".join(address(server, "meta") for server in site.groups["meta"])
             wanted["deferred_files"] = {"/etc/systemd/system/influxd-gateway.service.d/almanac-servers.conf":

@@ -17,7 +17,7 @@ DEFAULTS: Json = {
     "almanac_directory": "/root/cluster", "almanac_release": "release", "almanac_influxd": "influxd",
     "almanac_database": "telegraf", "almanac_gateways": True, "almanac_balancer_port": 0,
     "almanac_certificate_days": 365, "almanac_wait_minutes": 10, "almanac_drain_minutes": 120,
-    "almanac_restore": "", "almanac_retire": ""}
+    "almanac_refusal": True, "almanac_restore": "", "almanac_retire": ""}
 HOST_VARIABLES = ("almanac_meta_settings", "almanac_data_settings", "almanac_certificate_names")
 _PORTS = {"meta": [8091, 8089], "data": [8088, 8086]}
 #: The playbooks rely on these keys.
