@@ -74,6 +74,9 @@ void VerdictPoller::BeginRound() {
                               : "cannot read the node's meta servers: " + text->error().message);
     }
     std::ranges::reverse(servers_);
+    // Its host may be off, and its timeout would then delay the next leader's first verdict.
+    const auto lost = std::ranges::find(servers_, lost_leader_);
+    if (lost != servers_.end()) std::rotate(servers_.begin(), lost, lost + 1);
     const auto leader = std::ranges::find(servers_, leader_);
     if (leader != servers_.end()) std::iter_swap(leader, servers_.end() - 1);
     Ask();
@@ -118,7 +121,7 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
       failure_ = servers_.back() + " responds with " + std::to_string(response->status) + ": " +
                  http::JsonText(body, "error");
     }
-    if (servers_.back() == leader_) leader_.clear();
+    if (servers_.back() == leader_) lost_leader_ = std::exchange(leader_, "");
     servers_.pop_back();
     return servers_.empty() ? PauseRound(failure_) : Ask();
   }

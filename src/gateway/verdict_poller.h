@@ -56,6 +56,7 @@ class VerdictPoller {
   const PollerEnvironment env_;
   std::vector<std::string> servers_;  ///< Those that this round has yet to try. The last is next.
   std::string leader_;                ///< The server of the last verdict.
+  std::string lost_leader_;           ///< The last leader that has failed a request.
   std::string start_;
   std::string verdict_id_;
   std::string failure_;  ///< The most telling one of this round.
