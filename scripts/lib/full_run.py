@@ -57,6 +57,7 @@ PARTS = [
     Part("chart-routine", "release", "chart_(routine|losses)"),
     Part("chart-other", "release", "chart_|plain_manifests"),
     Part("hosts", "release", "production|rebuild|gateway_hosts"),
+    Part("refusal", "release", "refusal_(cuts|faults)"),
     Part("ansible-takeover", "release", "ansible_takeover"),
     Part("ansible-used-hosts", "release", "ansible_used_hosts"),
     Part("first-week", "release", "first_week|client_only"),

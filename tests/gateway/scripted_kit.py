@@ -78,7 +78,8 @@ class Verdicts(http.server.BaseHTTPRequestHandler):
         self.server.requests.put((self.path, self.headers["Authorization"]))
         self.send_response(200)
         self.end_headers()
-        self.wfile.write(json.dumps({"id": "1", "behind": self.server.behind, "covered": [1]}).encode())
+        verdict = {"id": "1", "behind": self.server.behind, "covered": [1], **self.server.fields}
+        self.wfile.write(json.dumps(verdict).encode())
 
     def log_message(self, *_):
         pass
@@ -93,6 +94,7 @@ class GatewayCase(unittest.TestCase):
         self.node_port, self.port, self.metrics = pc.free_port(), pc.free_port(), f"127.0.0.1:{pc.free_port()}"
         self.meta = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Verdicts))
         self.meta.requests, self.meta.behind, self.meta.handle_error = queue.Queue(), [], lambda *_: None
+        self.meta.fields = {}
         threading.Thread(target=self.meta.serve_forever, args=(0.02,)).start()
         self.addCleanup(self.meta.shutdown)
         servers = [f"127.0.0.1:{port}" for port in (pc.free_port(), self.meta.server_port)]
@@ -113,6 +115,7 @@ class GatewayCase(unittest.TestCase):
             [PROGRAM, "run", "-config", self.config, "-listen", f"127.0.0.1:{self.port}", "-metrics", self.metrics],
             stderr=self.enterContext((self.root / "log").open("w")),
             env={"INFLUXDB_COORDINATOR_HTTPS_ENABLED": str(self.uses_tls),
+                 "INFLUXD_GATEWAY_REFUSAL_SOCKET": str(self.root / "refusal"),
                  "INFLUXDB_META_META_INTERNAL_SHARED_SECRET": "the secret"}))
         self.addCleanup(self.stop_gateway)
         self.start_node()

@@ -221,6 +221,7 @@ class Hosts(unittest.TestCase):
             self.fail_to_start()
         with self.unnoticed("put in"):
             self.follow("Put them in")
+            self.follow("Refuse hosts that are off")
             self.assert_all_callers_reach("gateway")
             self.wait_shown(DATAS)
             for name in DATAS:
