@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <utility>
 
+#include <optional>
 #include "base/planted.h"
 #include "datanode/copy_signs.h"
 #include "model/jobs/shard_jobs.h"
@@ -215,8 +216,8 @@ class ShardRules {
     if (copy.Has(kLostPoints) || !copy.is_readable()) return;
     const std::int64_t held_at = copy.state.held_at;
     if (copy.node.may_have_restarted) {
-      const bool had_points = held_at != 0 ? held_at < StartOf(*copy.node.statistics)
-                                           : copy.had_files() && copy.lists_points();
+      const bool had_points =
+          copy.had_files() || (held_at != 0 && held_at < StartOf(*copy.node.statistics));
       if (had_points && (copy.counters == nullptr || HasBegunEmpty(*copy.counters))) {
         Open(copy, kRecreated);
         copy.state.held_at = 0;
@@ -253,10 +254,15 @@ class ShardRules {
     copy.node.files->unloaded.erase(copy.state.shard);
   }
 
-  /// What the copy's cache will hold once its handoff has arrived.
-  [[nodiscard]] std::uint64_t ExpectedCacheBytes(const SeenCopy& copy) const {
+  /// What the copy's cache will hold once its handoff has arrived. Nothing if a node's queues have
+  /// yet to be read.
+  [[nodiscard]] std::optional<std::uint64_t> ExpectedCacheBytes(const SeenCopy& copy) const {
     std::uint64_t bytes = copy.counters->cache_bytes;
     for (const DataNodeReport& sender : report_.nodes) {
+      if (sender.state == DataNodeState::kUp && sender.activity_problem.empty() &&
+          sender.reading.asked_at < copy.read_at() - kReadingSpread) {
+        return std::nullopt;
+      }
       if (!sender.reading.value) continue;
       const datanode::QueueList& queues = sender.reading.value->handoff.queues;
       const auto queue = queues.find({copy.state.node, copy.state.shard});
@@ -265,28 +271,56 @@ class ShardRules {
     return bytes;
   }
 
+  /// A lower bound. A later reading also counts the writes in between.
+  static std::uint64_t CacheBytesBefore(const SeenCopy& copy, Instant time) {
+    if (copy.read_at() + copy.node.report->reading.took <= time) return copy.counters->cache_bytes;
+    const ShardCounters* earlier = copy.node.is_newly_read ? copy.earlier_counters() : nullptr;
+    if (earlier == nullptr || earlier->file_bytes != copy.counters->file_bytes) return 0;
+    return std::min(earlier->cache_bytes, copy.counters->cache_bytes);
+  }
+
   /// Whether a copy without files holds less than another one, even if a delete had emptied both.
   /// Everything that was written after such a delete would be in this copy's cache.
   [[nodiscard]] bool HoldsLess(const SeenCopy& copy) const {
     const DataNodeReport& node = *copy.node.report;
     if (copy.counters == nullptr || copy.counters->files > 0 || node.awaits_queues) return false;
-    const std::uint64_t cached = ExpectedCacheBytes(copy);
+    const std::optional<std::uint64_t> expected = ExpectedCacheBytes(copy);
+    if (!expected) return false;
+    const std::uint64_t cached = *expected;
+    // Each value takes 8 bytes or more, so a smaller cache shows a delete since the node's start.
+    // An earlier reading of another owner may then predate that delete.
+    const ShardCounters& own = *copy.counters;
+    const bool has_only_empty_writes = own.log_bytes > 0 && !copy.lists_points();
+    const bool has_deleted =
+        own.cache_bytes < 8 * std::max(own.points, has_only_empty_writes ? 0 : own.cache_writes);
     return std::ranges::any_of(copies_, [&](const SeenCopy& other) {
       // Deleted points stay in their files until a compaction, but leave the index at once.
       if (other.counters == nullptr || other.counters->indexed_series == 0U ||
           other.read_at() < node.presence.returned_at ||
+          (has_deleted && other.read_at() < copy.read_at() + node.reading.took) ||
           std::chrono::abs(other.read_at() - copy.read_at()) > kReadingSpread) {
         return false;
       }
-      const std::uint64_t surplus = cached - std::min(cached, other.counters->cache_bytes);
+      const std::uint64_t surplus =
+          cached - std::min(cached, CacheBytesBefore(other, copy.read_at()));
       return other.counters->file_bytes > kFlushGrowthMax * surplus ||
              (cached == 0 && other.counters->cache_bytes > 0 && other.lists_points() &&
               other.node.listing->asked_at + kFirstWriteSpread < copy.read_at());
     });
   }
 
+  /// Whether no owner has files, or a larger cache. Late handoff can bring that about.
+  [[nodiscard]] bool HoldsAsMuch(const SeenCopy& copy) const {
+    return copy.counters != nullptr && copies_.size() > 1 &&
+           std::ranges::all_of(copies_, [&](const SeenCopy& other) {
+             return other.counters != nullptr && other.counters->files == 0 &&
+                    other.counters->cache_bytes <= copy.counters->cache_bytes &&
+                    other.read_at() + kReadingSpread >= copy.read_at();
+           });
+  }
+
   void ReviewUnloaded(const SeenCopy& copy) const {
-    if (!copy.is_unloaded()) {
+    if (!copy.is_unloaded() || (copy.Has(kUnloaded) && HoldsAsMuch(copy))) {
       CloseDoubt(copy.state, kUnloaded);
     } else if (!copy.Has(kUnloaded) && copy.counters != nullptr) {
       // An only copy has no witness. If it has started with points, it was hardly emptied.
