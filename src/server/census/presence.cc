@@ -109,12 +109,15 @@ bool PresenceTracker::NoteStatistics(Instant asked_at, const datanode::NodeStati
     presence_.returned_at = linked_at_ > presence_.start.after ? linked_at_ : asked_at;
   }
   if (linked_at_ && asked_at >= *linked_at_) presence_.is_checked = true;
+  // The record can be updated before this server's first successful reading, so keep its value.
+  if (!counters_ && recorded_start != 0) counters_ = Counters{recorded_start};
   if (!statistics.is_listed()) return false;
   const Counters now{StartOf(statistics), statistics.points_offered, statistics.queries};
-  if (!counters_ && recorded_start != 0 && now.started != 0 && now.started != recorded_start) {
+  const Counters before = std::exchange(counters_, now).value_or(now);
+  if (shown_before == 0 && before.started != 0 && now.started != before.started &&
+      !(counted_at_ && presence_.start.after > counted_at_)) {
     presence_.restarts = std::max<std::uint64_t>(presence_.restarts, 1);
   }
-  const Counters before = std::exchange(counters_, now).value_or(now);
   return now.started != before.started || now.points < before.points ||
          now.queries < before.queries;
 }

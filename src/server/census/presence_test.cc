@@ -60,6 +60,17 @@ TEST_F(PresenceTest, AClosedLinkIsSuspicionAndOnlyAStartTimeIsProof) {
   EXPECT_EQ(tracker_.presence().restarts, 1U);
 }
 
+TEST_F(PresenceTest, ARecordedStartProvesARestartFromBeforeThisServersStart) {
+  for (const int started : {1, 2}) {
+    tracker_ = PresenceTracker(At(5), /*has_statistics=*/true);
+    Answer(10, 1);
+    tracker_.NoteStatistics(At(11), {}, At(1).time_since_epoch().count());
+    Show(12, started);
+    Show(42, started);
+    EXPECT_EQ(tracker_.presence().restarts, started == 1 ? 0U : 1U);
+  }
+}
+
 TEST_F(PresenceTest, TheFirstStartTimeShowsARestartBeforeTheFirstLink) {
   Answer(10, 1);
   Show(11, 7);
