@@ -5,7 +5,9 @@
 With influxd-repair before the start, every acknowledged point returns and the status becomes OK. Without it, the
 status names the cause, and the steps of docs/power_cuts.md bring the points back.
 """
+import contextlib
 import dataclasses
+import functools
 import os
 import shutil
 import subprocess
@@ -28,6 +30,21 @@ PATIENCE = 150
 
 def manifests(database):
     return f"data/{database}/*/*/index/*/MANIFEST"
+
+
+class NothingEmptied(AssertionError):
+    """The files were saved before the cut, as they are if any process on this machine calls sync()."""
+
+
+def until_the_cut_strikes(case):
+    @functools.wraps(case)
+    def repeated(self):
+        for _ in range(2):
+            with contextlib.suppress(NothingEmptied):
+                return case(self)
+            self.doCleanups()
+        return case(self)
+    return repeated
 
 
 class Kit(unittest.TestCase):
@@ -94,13 +111,18 @@ class Cuts:
         self.settle()
         return self.owners()[0]
 
-    def cut(self, hosts, emptied, victims=None):
+    def cut(self, hosts, emptied, victims=None, is_brief=False):
         """Cuts and boots the hosts. The cut must empty files with the pattern `emptied` on each victim."""
         self.cluster.cut(*hosts)
         for host in victims or hosts:
-            self.assertTrue(host.blank_files(emptied), f"the cut has emptied no {emptied} on {host.node.name}")
+            if not host.blank_files(emptied):
+                raise NothingEmptied(f"{host.node.name}: {emptied}")
         for host in hosts if self.has_script else ():
             self.assertNotIn("cannot", host.repair())
+        if len(hosts) == 1 and not is_brief:
+            pc.wait_for("the node is down", lambda: any(
+                node["state"] == "down" for node in self.cluster.leader().get_json("/data-nodes")["nodes"]),
+                PATIENCE, 1)
         self.cluster.boot(*hosts)
 
     def wait_status(self, what, holds):
@@ -140,6 +162,7 @@ class Cuts:
     def assert_hidden(self, database=DATABASE):
         self.cluster.wait_for_count(database, 0, PATIENCE)
 
+    @until_the_cut_strikes
     def test_after_a_shards_first_write(self):
         self.begin(copies=3)
         self.write()
@@ -150,6 +173,7 @@ class Cuts:
             self.follow_the_advice(self.hosts, DATABASE)
         self.assert_whole()
 
+    @until_the_cut_strikes
     def test_after_a_restore(self):
         self.begin(copies=2)
         self.write()
@@ -162,6 +186,7 @@ class Cuts:
             self.follow_the_advice(self.owners("copy"), "copy")
         self.assert_whole("copy")
 
+    @until_the_cut_strikes
     def test_after_an_only_replica_was_copied_and_removed(self):
         source = self.begin_with_an_only_replica()
         destination = self.hosts[source.number - 1]
@@ -173,12 +198,13 @@ class Cuts:
             self.follow_the_advice([destination], DATABASE)
         self.assert_whole()
 
-    def cut_after_a_new_marker(self, host, earlier):
+    def cut_after_a_new_marker(self, host, earlier, is_brief=False):
         pc.wait_for("the marker is replaced", lambda: (now := host.node.markers()) and not now & earlier, PATIENCE, 0.1)
-        self.cut([host], manifests(MARKER))
+        self.cut([host], manifests(MARKER), is_brief=is_brief)
         if not self.has_script:
             self.follow_the_advice([host], MARKER)
 
+    @until_the_cut_strikes
     def test_after_maintenance_start(self):
         host = self.begin_with_an_only_replica()
         earlier = host.node.markers()
@@ -187,14 +213,16 @@ class Cuts:
         self.cluster.must("maintenance", "end", host.node.tcp)
         self.assert_whole()
 
+    @until_the_cut_strikes
     def test_after_the_nodes_start(self):
         host = self.begin_with_an_only_replica()
         earlier = host.node.markers()
         host.node.stop()
         host.node.start(wait=False)
-        self.cut_after_a_new_marker(host, earlier)
+        self.cut_after_a_new_marker(host, earlier, is_brief=True)  # It can be back before any ping fails.
         self.assert_whole()
 
+    @until_the_cut_strikes
     def test_after_add_data(self):
         self.begin(copies=3, members=2)
         host = self.hosts[2]
@@ -218,6 +246,7 @@ class Ext4WithScript(Cuts, unittest.TestCase):
 class XfsWithScript(Cuts, unittest.TestCase):
     file_system, has_script = mounts.Xfs, True
 
+    @until_the_cut_strikes
     def test_an_index_that_was_being_compacted_is_left_to_buildtsi(self):
         """Only on xfs, because ext4 saves a file that is renamed over another."""
         inspect = Path(scenario.REAL.path).with_name("influx_inspect")
@@ -229,6 +258,8 @@ class XfsWithScript(Cuts, unittest.TestCase):
         index = Path(host.node.data_dir, DATABASE, "rp/1/index")
         pc.wait_for("the index is compacted", lambda: list(index.glob("*/*.tsi")), PATIENCE)
         self.cluster.cut(host)
+        if not host.blank_files(manifests(DATABASE)):
+            raise NothingEmptied(index)
         before = sorted(index.rglob("*"))
         self.assertIn("influx_inspect buildtsi", host.repair())
         self.assertEqual(sorted(index.rglob("*")), before)
