@@ -131,7 +131,7 @@ class Cuts:
     def follow_the_advice(self, hosts, database):
         """The status leads to the manual's page, whose steps repair the nodes."""
         def names_the_cause(found):
-            return any("docs/power_cuts.md" in reason["advice"] for reason in found["reasons"])
+            return any("docs/power_cuts.md" in cause["advice"] for cause in found["causes"])
         for host in hosts:
             host.node.wait_up(PATIENCE)
         self.assertNotEqual(self.wait_status("the status names the cause", names_the_cause)["verdict"], "ok")
@@ -202,7 +202,9 @@ class Cuts:
         pc.wait_for("the marker is replaced", lambda: (now := host.node.markers()) and not now & earlier, PATIENCE, 0.1)
         self.cut([host], manifests(MARKER), is_brief=is_brief)
         if not self.has_script:
+            self.wait_status("the shard counts as lost", lambda found: "shards-lost" in status_kit.codes(found))
             self.follow_the_advice([host], MARKER)
+            self.cluster.must("give-up-shards", "-y", "1")  # The disk stays recorded as an old one.
 
     @until_the_cut_strikes
     def test_after_maintenance_start(self):
