@@ -5,7 +5,7 @@ import lint_cpp
 from lint_files import ROOT, output_of, run_tool
 
 #: Every file of it has passed the linters, with the analyzer.
-LAST_RELEASE = "270517e"
+LAST_RELEASE = "dbe0ba2"
 
 
 def has_same_code(path: str) -> bool:

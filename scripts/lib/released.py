@@ -17,6 +17,8 @@ LEVEL_7 = "dc631c1"
 LEVEL_8 = "fdfbe36"
 #: Version 0.6.0.
 LEVEL_9 = "270517e"
+#: Version 0.7.0.
+LEVEL_10 = "dbe0ba2"
 
 
 def prefix(commit: str) -> Path:

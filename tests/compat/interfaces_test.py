@@ -93,5 +93,9 @@ class InterfacesOfLevel9Test(InterfacesTest):
     release = released.LEVEL_9
 
 
+class InterfacesOfLevel10Test(InterfacesTest):
+    release = released.LEVEL_10
+
+
 if __name__ == "__main__":
     harness.main()

@@ -61,6 +61,9 @@ class ReleasesTest(unittest.TestCase):
     def test_level_9(self):
         self.compare(released.LEVEL_9)
 
+    def test_level_10(self):
+        self.compare(released.LEVEL_10)
+
 
 class ShapesTest(unittest.TestCase):
     def test_each_kind_of_break_in_json_is_reported(self):

@@ -23,6 +23,7 @@ import record_jobs
 import record_moves
 import record_notes
 import record_runners
+import record_turns
 import s3_server
 import wire
 
@@ -184,6 +185,8 @@ def main():
             write_json(release, "moves.json", record_moves.record(out))
         if release not in RELEASES[:RELEASES.index(released.LEVEL_9)]:
             write_json(release, "runners.json", record_runners.record(out))
+        if release not in RELEASES[:RELEASES.index(released.LEVEL_10)]:
+            write_json(release, "turns.json", record_turns.record(out))
         with tarfile.open(fixture(release, "files.tar.xz"), "w:xz") as archive:
             for folder in sorted(out.iterdir()):
                 archive.add(folder, folder.name)

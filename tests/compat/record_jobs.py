@@ -89,7 +89,11 @@ class JobRecorder(job_kit.JobCase):
         """Starts or kills the destination, and waits until the leader has recorded that."""
         self.destination.start() if is_running else self.destination.kill()
         action = "data-node.up" if is_running else "data-node.down"
-        pc.wait_for(action, lambda: self.server.get_json("/events?limit=1000")["events"][-1]["action"] == action, 60, 1)
+
+        def last_action():
+            events = self.server.get_json("/events?limit=1000")["events"]
+            return [event["action"] for event in events if event["action"] != "data-node.restart"][-1]
+        pc.wait_for(action, lambda: last_action() == action, 60, 1)
 
     def snapshots(self):
         return sorted(Path(self.server.dir).glob("raft/snapshots/*.snap"))

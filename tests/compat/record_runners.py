@@ -16,6 +16,10 @@ class RunnerRecorder(record_jobs.JobRecorder):
         (lease,) = self.server.get_json("/leases")["leases"]
         return next(node for node in self.cluster.data if self.cluster.node_id(node) == lease["owner"])
 
+    def remove_sources(self):
+        (shard,) = self.cluster.shards("live")
+        self.source.query(f"DROP SHARD {shard}")
+
     def make_holder_unsafe(self):
         self.source.write("live", "m v=1", consistency="all")
         (former,) = data_node.continuous_query_runners(self.cluster.data, 30)
@@ -23,18 +27,17 @@ class RunnerRecorder(record_jobs.JobRecorder):
         self.cluster.must("maintenance", "end", "-delay", "0s", former.tcp)
         time.sleep(2)
         assert data_node.continuous_query_runners(self.cluster.data, 30) == [self.holder()] != [former]
-        (shard,) = self.cluster.shards("live")
-        self.source.query(f"DROP SHARD {shard}")
+        self.remove_sources()
         pc.wait_for("the node is unsafe", lambda: any(
             note["code"] == "continuous-queries-unsafe" and former.tcp in note["text"]
             for note in self.server.get_json("/cluster-status")["notes"]), 30, 1)
         return self.cluster.node_id(former)
 
 
-def record(out):
-    """Writes out/runners, and returns the ids of the nodes."""
+def record(out, name="runners", kind=RunnerRecorder):
+    """Writes out/NAME, and returns the ids of the nodes, and the events."""
     with operator_kit.Cluster(1) as cluster:
-        recorder = RunnerRecorder(cluster)
+        recorder = kind(cluster)
         recorder.server.stop()
         recorder.server.environment["INFLUXDB_META_LEASE_DURATION"] = "3s"
         wait_ready(recorder.server.start())
@@ -48,7 +51,8 @@ def record(out):
         # Without a query, only the stored records decide which node gets the lease.
         recorder.source.query("DROP CONTINUOUS QUERY cq ON live")
         assert recorder.snapshots() == snapshots, "the second half must be in the log only"
-        shown = {"unsafe": unsafe, "holder": cluster.node_id(recorder.holder())}
+        shown = {"unsafe": unsafe, "holder": cluster.node_id(recorder.holder()),
+                 "events": recorder.server.get_json("/events?limit=1000")["events"]}
         recorder.server.kill()
-        shutil.copytree(recorder.server.dir, out / "runners")
+        shutil.copytree(recorder.server.dir, out / name)
     return shown

@@ -150,6 +150,10 @@ class StoredFilesOfLevel9Test(StoredFilesTest):
     release = released.LEVEL_9
 
 
+class StoredFilesOfLevel10Test(StoredFilesTest):
+    release = released.LEVEL_10
+
+
 class JobsAndRolesTest(ServerCase):
     release = released.LEVEL_4
 
@@ -188,6 +192,10 @@ class JobsAndRestoresOfLevel8Test(JobsAndRolesTest):
 
 class JobsAndRestoresOfLevel9Test(JobsAndRolesTest):
     release = released.LEVEL_9
+
+
+class JobsAndRestoresOfLevel10Test(JobsAndRolesTest):
+    release = released.LEVEL_10
 
 
 class ShardNotesTest(ServerCase):
@@ -237,6 +245,10 @@ class ShardNotesOfLevel9Test(ShardNotesTest):
     release = released.LEVEL_9
 
 
+class ShardNotesOfLevel10Test(ShardNotesTest):
+    release = released.LEVEL_10
+
+
 class DisksAndPlacementTest(ServerCase):
     """No data node runs, so the server knows these facts only from the release's files."""
 
@@ -283,6 +295,10 @@ class DisksAndPlacementOfLevel9Test(DisksAndPlacementTest):
     release = released.LEVEL_9
 
 
+class DisksAndPlacementOfLevel10Test(DisksAndPlacementTest):
+    release = released.LEVEL_10
+
+
 class DatabaseMovesTest(ServerCase):
     """The log finishes a move that is half done in the snapshot, cancels a second, and leaves a third paused."""
 
@@ -304,12 +320,19 @@ class DatabaseMovesOfLevel9Test(DatabaseMovesTest):
     release = released.LEVEL_9
 
 
+class DatabaseMovesOfLevel10Test(DatabaseMovesTest):
+    release = released.LEVEL_10
+
+
 class QueryRunnersTest(ServerCase):
     release = released.LEVEL_9
+    name = "runners"
 
     def assert_only_the_holder_is_safe(self):
-        expected = recorded(self.release, "runners.json")
+        expected = recorded(self.release, f"{self.name}.json")
         wait_ready(self.node.start())
+        events = expected.get("events", [])
+        self.assert_contains(self.node.get_json("/events?limit=1000")["events"][:len(events)], events, "events")
         for node, status in (*((node, 409) for node in expected["unsafe"]), (expected["holder"], 200)):
             pc.wait_for("the lease expires", lambda: not self.node.get_json("/leases")["leases"][0]["held"], 20, 0.1)
             target = f"/lease?name=continuous_querier&nodeid={node}"
@@ -317,10 +340,19 @@ class QueryRunnersTest(ServerCase):
 
     def test_snapshot_and_log(self):
         self.node.settings = {**SETTINGS, "lease-duration": "1s"}
-        self.place("runners")
+        self.place(self.name)
         self.assert_only_the_holder_is_safe()
         self.restart_at_the_supported_level()
         self.assert_only_the_holder_is_safe()
+
+
+class QueryRunnersOfLevel10Test(QueryRunnersTest):
+    release = released.LEVEL_10
+
+
+class RestartsAndExpiryTest(QueryRunnersTest):
+    release = released.LEVEL_10
+    name = "turns"
 
 
 if __name__ == "__main__":

@@ -143,7 +143,7 @@ class Released(release.Case):
 
 
 class LastReleased(Released):
-    commit, version = released.LEVEL_9, "0.6.0"
+    commit, version = released.LEVEL_10, "0.7.0"
     is_together = True
 
 

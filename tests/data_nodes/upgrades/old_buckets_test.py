@@ -59,5 +59,9 @@ class BucketOfLevel9(BucketOfLevel8):
     release = released.LEVEL_9
 
 
+class BucketOfLevel10(BucketOfLevel8):
+    release = released.LEVEL_10
+
+
 if __name__ == "__main__":
     bucket_kit.main()

@@ -69,5 +69,9 @@ class ToolOfLevel9(ToolOfLevel5):
     release = released.LEVEL_9
 
 
+class ToolOfLevel10(ToolOfLevel5):
+    release = released.LEVEL_10
+
+
 if __name__ == "__main__":
     scenario.main()

@@ -132,6 +132,10 @@ class MovesOfLevel9(MovesOfLevel4):
     release, level = released.LEVEL_9, 9
 
 
+class MovesOfLevel10(MovesOfLevel4):
+    release, level = released.LEVEL_10, 10
+
+
 class Rebalances(UpgradeCase):
     def test_a_rolling_upgrade_in_the_middle_of_a_rebalance(self):
         """The old job ends shard by shard. The next one moves the databases as a whole."""
@@ -258,6 +262,10 @@ class RefillsOfLevel9(Refills):
     release = released.LEVEL_9
 
 
+class RefillsOfLevel10(Refills):
+    release = released.LEVEL_10
+
+
 class Restores(UpgradeCase):
     """The servers and the tool of the release make the backup, and begin the restore."""
 
@@ -344,6 +352,10 @@ class RestoresOfLevel8(Restores):
 
 class RestoresOfLevel9(Restores):
     release, level = released.LEVEL_9, 9
+
+
+class RestoresOfLevel10(Restores):
+    release, level = released.LEVEL_10, 10
 
 
 class LostShards(UpgradeCase):
