@@ -60,6 +60,8 @@ x-data: &data
   # The script removes the files that a power cut has left empty. See docs/power_cuts.md.
   entrypoint: [/bin/sh, -c, 'trap "exit 143" TERM; bash /run/repair.sh; exec "$$0" "$$@"',
                /usr/bin/influxd, run, -config, /dev/null]
+  # To open a repaired index, the node deletes a nonexistent file here, which fails on a read-only file system.
+  working_dir: /tmp
   stop_grace_period: 60s
   tmpfs: [/tmp]
   healthcheck:

@@ -71,6 +71,7 @@ class Compose(unittest.TestCase):
             self.compose("down")
             self.compose("up", "--detach", "--wait")
             self.assertEqual([first.count(), second.count()], [100, 100])
+            self.engine.call("exec", "almanac-data-2-1", "test", "-w", "/proc/1/cwd")  # A repaired index needs that.
             self.put_gateways_in_and_take_them_out(first, second)
 
     def put_gateways_in_and_take_them_out(self, first, second):

@@ -117,7 +117,9 @@ class Routine(release.Case):
                      "cd /var/lib/influxdb; truncate -s0 meta/client.json data/*/*/*/index/*/MANIFEST")
         self.kubectl("delete", "pod", "db-data-1")
         self.until("the pod is ready", lambda: len(self.cluster.ready("db-data")) == 2, 300)
-        self.assertIn("removed /var/lib/influxdb/data/db/", self.kubectl("logs", "db-data-1", "-c", "data"))
+        log = self.kubectl("logs", "db-data-1", "-c", "data")
+        self.assertIn("removed /var/lib/influxdb/data/db/", log)
+        self.assertNotIn("Failed to open shard", log)
         self.assert_points(1)
         self.assertEqual(json.loads(self.ctl("jobs", "-o", "json"))["jobs"], [], "nothing had to be refilled")
 

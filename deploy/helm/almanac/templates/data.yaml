@@ -72,6 +72,8 @@
           # The script removes the files that a power cut has left empty. An init container would miss a restart.
           command: [/bin/sh, -c, 'trap "exit 143" TERM; bash /run/setup/repair.sh; exec "$0" "$@"',
                     /usr/bin/influxd, run, -config, /dev/null]
+          # To open a repaired index, the node deletes a nonexistent file here, which fails on a read-only file system.
+          workingDir: /tmp
           env:
             {{- include "almanac.podNames" . | nindent 12 }}
             {{- include "almanac.fromSecret" (list . "INFLUXDB_META_META_INTERNAL_SHARED_SECRET" "internal-shared-secret") | nindent 12 }}
