@@ -63,7 +63,7 @@ def pack_released(commit, version, packages, folder, names=("meta", "ctl")):
                     file.write_text(released_file(commit, path))
             for file in tree.rglob(f"influxd-{name}.service"):
                 file.write_text(released_file(commit, f"packaging/{file.name}"))
-            (tree / "DEBIAN/md5sums").unlink()
+            run("env", "-C", tree, "sh", "-c", "find usr -type f -exec md5sum {} + >DEBIAN/md5sums")
             run("sed", "-i", f"s/^Version: .*/Version: {version}/", tree / "DEBIAN/control")
             run("dpkg-deb", "-Znone", "--build", tree, folder)
 

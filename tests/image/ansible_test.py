@@ -9,7 +9,7 @@ import sys
 
 import ansible_kit as kit
 import production_test as production
-from ansible_kit import ROOT, Traffic, repeating, run, shell_blocks, stopped
+from ansible_kit import Traffic, repeating, run, shell_blocks, stopped
 
 import released  # isort: skip
 

@@ -112,11 +112,11 @@ class FirstWeek(kit.SiteTest):
         pc.wait_for("the status is OK", lambda: not self.admin.attempt("influxd-ctl status").returncode, 180, 2)
         self.assertRegex(self.follow("Roll back an upgrade", page=PAGE), '"OK')
         self.assertEqual((self.members(), self.ask("placement")["default"]), ([HOSTS, HOSTS], "together"))
-        self.assert_gateways(*HOSTS.split())
         self.traffic.count_and_write()
         self.admin.shell("systemctl is-active influxd-backup.timer")
         for name in HOSTS.split():
             self.assertLess(self.feature_level(name), level)
+            self.hosts[name].shell("systemctl is-active influxd-gateway")
 
     def uninstall(self):
         """Installs this build's packages first, because their removal is the subject."""
