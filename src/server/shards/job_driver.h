@@ -69,7 +69,7 @@ class JobDriver {
     model::TaskStep step = model::TaskStep::kQueued;  ///< The step that `memory` belongs to.
     model::TaskWait wait = model::TaskWait::kNone;    ///< Likewise.
     Instant step_began;
-    Instant wait_began;  ///< When the task last reported its `wait`.
+    Instant merged_at;  ///< At TaskWait::kReady: when the last tail began.
     Freshness freshness{};
     Duration worked{};  ///< Since the last retry.
     unsigned retries = 0;

@@ -10,9 +10,8 @@
 namespace almanac::server {
 namespace {
 
-/// How long a busy copy may wait between its last round and the join of its database.
-constexpr std::chrono::seconds kReadyAgeMax{1};
-constexpr unsigned kRefreshesMax = 8;
+/// The longest time from the start of a busy copy's last tail to the join of its database.
+constexpr std::chrono::milliseconds kReadyAgeMax{2500};
 
 }  // namespace
 
@@ -64,11 +63,9 @@ bool JobDriver::AwaitsRefresh(const TaskInCluster& at) {
     }
     ActiveTask& active = *entry->second;
     if (active.is_working || active.memory.must_refresh) return true;
-    if (!active.memory.is_busy || task.is_behind || active.memory.refreshes >= kRefreshesMax) {
-      continue;
-    }
+    if (!active.memory.is_busy || task.is_behind) continue;
     busy.push_back(&active);
-    is_stale = is_stale || env_.clock.Now() - active.wait_began > kReadyAgeMax;
+    is_stale = is_stale || env_.clock.Now() - active.merged_at > kReadyAgeMax;
   }
   for (ActiveTask* active : busy) active->memory.must_refresh = is_stale;
   return is_stale;

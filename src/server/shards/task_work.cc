@@ -87,10 +87,10 @@ void JobDriver::BeginStep(const TaskInCluster& at, ActiveTask& active) {
   const Instant now = env_.clock.Now();
   const model::TaskStep ended = std::exchange(active.step, at.task().step);
   const model::TaskWait waited = std::exchange(active.wait, at.task().wait);
+  active.merged_at = active.memory.seen.empty() ? now : now - active.memory.seen.back().took;
   active.memory = ended == active.step ? std::move(active.memory).After(waited, active.wait)
                                        : std::move(active.memory).After(ended, active.step);
   if (active.step == model::TaskStep::kDiscard) active.freshness.since = now;
-  active.wait_began = now;
   active.retries = 0;
   active.worked = {};
   const std::lock_guard lock(mutex_);

@@ -84,6 +84,12 @@ class Comparison {
     return options_.mode == Mode::kSourceWins || options_.mode == Mode::kTail;
   }
 
+  /// In the later rounds, the scan of the source also serves as the first recheck. Another one
+  /// would flush the source again, and a compaction of those flushes would spoil the next tail.
+  [[nodiscard]] bool scans_source_last() const {
+    return options_.is_round && options_.is_provisional;
+  }
+
   Attempt<> Scan(Side side, Evidence needed, const FileFilter& is_needed = nullptr) {
     const Status scanned = copies_[side].Scan(needed, is_needed);
     return scanned ? Attempt<>() : ReadFailure(scanned.error(), side);
@@ -98,13 +104,17 @@ class Comparison {
     // A stream shows which values a copy has. What the copy lacks follows only from a whole one.
     if (!options_.is_provisional) RequireWitness(Side::kSource);
     if (options_.counts_surplus) RequireWitness(Side::kDestination);
+    const Evidence of_destination = options_.is_proof ? Evidence::kFresh : evidence();
+    Attempt<> step = scans_source_last() ? Scan(Side::kDestination, of_destination) : Attempt<>();
+    if (!step) return step;
     const Status scanned = copies_.source.Scan(evidence());
     if (!scanned) return FirstReadFailure(scanned.error());
     // What the source receives from here on is left to the next comparison.
     report_.source_version = copies_.source.reader().WholeVersion();
     delivery_ = copies_.source.reader().AsDelivery();
     LimitRound();
-    Attempt<> step = Scan(Side::kDestination, options_.is_proof ? Evidence::kFresh : evidence());
+    rechecked_at_ = Now();
+    if (!scans_source_last()) step = Scan(Side::kDestination, of_destination);
     for (int joins = 0; step && joins < kJoinsMax; ++joins) {
       const Attempt<JoinPlan> plan = Prepare();
       if (!plan) return tl::unexpected(plan.error());
@@ -232,6 +242,8 @@ class Comparison {
   /// The source comes last, so that a value is written soon after it was seen there.
   Attempt<> RecheckValues(const ValueBatch& batch, std::span<Value> values) {
     for (const Side side : {Side::kDestination, Side::kSource}) {
+      // During a round, the destination's new files hold only what that round has written.
+      if (side == Side::kDestination && options_.is_round && writer_.written() > 0) continue;
       const Status searched = copies_[side].RecheckValues(batch, values);
       if (!searched) return ReadFailure(searched.error(), side);
     }
@@ -241,7 +253,9 @@ class Comparison {
 
   Attempt<> Settle(const ValueBatch& batch) {
     if (batch.values().empty()) return {};
-    if (!std::exchange(has_paused_, true)) {
+    const bool is_rechecked = scans_source_last() && !has_paused_ &&
+                              std::ranges::none_of(unchecked_, &KnownFile::may_be_gone);
+    if (!std::exchange(has_paused_, true) && !is_rechecked) {
       const Status paused = datanode::PauseUnlessStopped(
           operation_.client.clock(), tuning_.settle_time, operation_.client.stop());
       if (!paused) return ReadFailure(paused.error(), Side::kSource);
@@ -249,7 +263,9 @@ class Comparison {
     // Without it, a value in a file that the destination has left out could be overwritten.
     if (!follows_source()) RequireWitness(Side::kDestination);
     for (const Side side : kBothSides) copies_[side].BeginBatch();
-    if (Attempt<> searched = RecheckValues(batch, batch.values()); !searched) return searched;
+    if (!is_rechecked) {
+      if (Attempt<> searched = RecheckValues(batch, batch.values()); !searched) return searched;
+    }
     // Where the source has overwritten an unjoined file, its value is written either way.
     for (const Side side : kBothSides) {
       if (follows_source()) break;

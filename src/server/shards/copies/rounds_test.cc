@@ -58,6 +58,24 @@ TEST_F(Rounds, OnlyOneRoundReadsALargeCompactedFile) {
   EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
 }
 
+TEST_F(Rounds, AShortRoundScansTheSourceOnceAndALongOneSeesADelete) {
+  Restart({});
+  ASSERT_TRUE(Merge(round_).IsSettled());
+  const MergeOptions later{.mode = Mode::kSourceWins, .is_provisional = true, .is_round = true};
+  int scans = 0;
+  s_.after_stream = [&] { ++scans; };
+  Fill(s_, Integers(key_, 500, 10));
+  EXPECT_EQ(Merge(later).written, 10U);
+  EXPECT_EQ(scans, 1);
+  Fill(s_, Integers(key_, 510, 6000));
+  d_.on_write = [this] {
+    nodes_.clock.Advance(std::chrono::seconds(3));
+    s_.copy->Delete(key_, {5600, 20'000});
+  };
+  EXPECT_EQ(Merge(later).outcome, Outcome::kDone);
+  EXPECT_TRUE(d_.copy->Values() == s_.copy->Values());
+}
+
 TEST_F(Rounds, ARoundEndsIfItsValuesArrivedFaster) {
   SlowDownWrites();
   Fill(s_, Integers(key_, 500, 2000));

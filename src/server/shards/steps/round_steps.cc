@@ -20,7 +20,8 @@ constexpr std::chrono::seconds kShortTail{2};
 /// Each round flushes, and each file makes a deadlock of the node likelier. At half of
 /// merge-write-rate, ten rounds reduce an hour's writes to those of four seconds.
 constexpr int kComparingRoundsMax = 12;
-constexpr int kTailsMax = 6;
+/// Tails of this length have become comparisons. If they grow, their scans cannot keep up.
+constexpr std::chrono::seconds kLongTail{30};
 
 bool IsOutrun(const ShardObservation& round) {
   return round.merge.outcome == copies::Outcome::kOutrun;
@@ -65,13 +66,17 @@ const ShardObservation* StepReplay::CheckUpload(NodeId donor, Codes accepted) {
 
 StepReplay::Lag StepReplay::SendTails(NodeId donor, const ShardObservation* merge) {
   if (merge != nullptr && IsOutrun(*merge)) return Lag::kBehind;
-  for (int tails = 1;; ++tails) {
+  Duration previous{};
+  for (unsigned tails = memory_.refreshes + 1;; ++tails) {
     const ShardObservation* tail =
         Ask({Kind::kMerge, donor, task_.destination, Mode::kTail, Purpose::kRound});
     if (tail == nullptr) return Lag::kInProgress;
-    if (IsOutrun(*tail)) return Lag::kBehind;
+    if (IsOutrun(*tail) || (previous > kLongTail && LagsBy(*tail, previous))) return Lag::kBehind;
     if (!LagsBy(*tail, kShortTail)) return Lag::kShort;
-    if (tails == kTailsMax) return LagsBy(*tail, kJoinLagMax) ? Lag::kBehind : Lag::kShort;
+    if (tails >= kTailsMax) return LagsBy(*tail, kJoinLagMax) ? Lag::kBehind : Lag::kShort;
+    // The driver repeats the tails of all waiting copies together, so that none falls behind.
+    if (memory_.must_refresh && !memory_.joins_alone) return Lag::kShort;
+    previous = tail->took;
   }
 }
 

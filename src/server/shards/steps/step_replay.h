@@ -20,6 +20,9 @@
 
 namespace almanac::server {
 
+/// The limit on the tails before a join, and on those of a copy that waits for its database.
+inline constexpr unsigned kTailsMax = 12;
+
 class StepReplay {
  public:
   StepReplay(const TaskInCluster& at, const StepMemory& memory, Duration move_grace,
