@@ -25,8 +25,7 @@ void AddJoiningNote(const fitness::Judge& judge, const model::Node& node,
                           (gets_clients ? "the queries of its clients miss them"
                                         : "it gets no clients until it has caught up"),
                   .advice = "wait for the job; to avoid this, set [shards] merge-write-rate to at "
-                            "least twice the values that clients write to a shard per second",
-                  .commands = {"influxd-ctl jobs"}});
+                            "least twice the values that clients write to a shard per second"});
 }
 
 void AddUnloadedNote(const CensusReport& census, const model::Node& node,
