@@ -50,7 +50,10 @@ CopyReader::CopyReader(const Operation& operation, std::string node)
 
 std::optional<HeldShard> CopyReader::Listing() const {
   if (!last_.is_worth_listing) return std::nullopt;
-  const std::chrono::seconds scan_time(TotalBytes(last_.files) / kStreamedBytesPerSecond);
+  const std::uint64_t limit = operation_.shared.read_bytes.units_per_second();
+  const std::uint64_t rate =
+      limit == 0 ? kStreamedBytesPerSecond : std::min(limit, kStreamedBytesPerSecond);
+  const std::chrono::seconds scan_time(TotalBytes(last_.files) / rate);
   const auto shards = operation_.shared.witness.nodes().List(
       node(), datanode::kNow, operation_.client.stop(),
       std::clamp(scan_time, kListingPatienceMin, kListingPatienceMax));
