@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The record of what each owner's copy of a shard may lack (decision 0061).
+// The record of what each owner's copy of a shard may lack (decision 0052).
 //
 // A data node omits a lost copy from its listing like one that was never written, and the next
 // write creates that copy again. Only a record of the past can reveal the loss. Its terms are:

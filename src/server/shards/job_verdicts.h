@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The verdicts that shard jobs use and produce (decision 0060). A task has just read the copies of
+// The verdicts that shard jobs use and produce (decision 0051). A task has just read the copies of
 // its shard, so it can verify them with little further reading.
 //
 // Layer: server/shards. Blocking: for worker threads.

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The rounds that precede a join (decision 0060). A copy gets no writes from clients until it has
+// The rounds that precede a join (decision 0051). A copy gets no writes from clients until it has
 // joined, so each merge leaves behind what has arrived meanwhile, and the next round sends that.
 //
 // For example, an upload takes 200 s, and clients write at a quarter of merge-write-rate. Rounds
