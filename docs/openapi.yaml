@@ -700,6 +700,10 @@ paths:
           schema: {type: integer, minimum: 0}
           example: 1
         - {name: known, in: query, description: The leader waits while the verdict has this id., schema: {type: string}}
+        - name: down-only
+          in: query
+          description: Responds at once, with an empty `id` and only the members that are down. The other parameters may then be omitted.
+          schema: {type: boolean}
       responses:
         "200":
           description: Refuse a request that has a shard of `behind`, and only shards of `covered`.

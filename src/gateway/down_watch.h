@@ -27,7 +27,7 @@ class DownWatch {
   DownWatch(EventLoop& loop, SharedState& shared, std::string socket_path)
       : loop_(loop), shared_(shared), link_(std::move(socket_path), shared) {}
 
-  /// Call it with each verdict. The list counts until the next one is overdue.
+  /// Call it with each list from the leader. A list counts for kVerdictOverdue.
   void Note(const wire::DownMembers& down);
 
  private:

@@ -34,6 +34,10 @@ std::vector<ShardId> SortedShardsIn(const boost::json::object& verdict, std::str
   return shards;
 }
 
+wire::DownMembers DownMembersIn(const boost::json::object& verdict) {
+  return {http::JsonTexts(verdict, "down-servers"), http::JsonTexts(verdict, "down-data-nodes")};
+}
+
 }  // namespace
 
 Task VerdictPoller::UnlessSuperseded(Task task) {
@@ -88,20 +92,43 @@ void VerdictPoller::BeginRound() {
   if (!is_submitted) PauseRound("an earlier read of " + path + " has not ended");
 }
 
-void VerdictPoller::Ask() {
-  const Clock& clock = env_.clock;
-  const Instant now = clock.Now();
+http::ClientRequest VerdictPoller::RequestTo(const std::string& server,
+                                             const std::string& query) const {
   http::ClientRequest request;
-  request.url = (env_.config.meta_tls ? "https://" : "http://") + servers_.back() +
-                "/read-verdict?node=" + http::Escape(env_.config.TcpAddress()) +
-                "&start=" + start_ + "&known=" + http::Escape(verdict_id_);
-  request.deadline = now + (is_hurried_ ? kFirstVerdictTimeout : kVerdictTimeout);
-  if (!verdict_id_.empty()) request.deadline += wire::kReadVerdictHold;
+  request.url = (env_.config.meta_tls ? "https://" : "http://") + server + "/read-verdict?" + query;
+  request.deadline = env_.clock.Now() + kVerdictTimeout;
   request.max_response_bytes = kVerdictBytesMax;
   if (env_.config.meta_auth) {
     request.headers.Add("Authorization", credentials::InternalAuthorization(env_.config.meta_secret,
-                                                                            clock.WallNow()));
+                                                                            env_.clock.WallNow()));
   }
+  return request;
+}
+
+void VerdictPoller::AskForDownMembers(const std::string& server) {
+  if (!env_.on_down_members || lost_leader_.empty() || !leader_.empty()) return;
+  const auto take = [this, server](const std::string& body) {
+    if (!leader_.empty()) return;
+    env_.on_down_members(DownMembersIn(http::ParseJsonObject(body)));
+    env_.run_at(env_.clock.Now() + kBetweenPollRounds, [this, server, count = ++down_responses_] {
+      if (count == down_responses_) AskForDownMembers(server);
+    });
+  };
+  env_.sender.Send(
+      RequestTo(server, "down-only=true"), [this, take](Result<http::ClientResponse> got) {
+        if (!got || got->status != 200) return;
+        env_.run_at(env_.clock.Now(), [take, body = std::move(got->body)] { take(body); });
+      });
+}
+
+void VerdictPoller::Ask() {
+  AskForDownMembers(servers_.back());
+  const Instant now = env_.clock.Now();
+  http::ClientRequest request =
+      RequestTo(servers_.back(), "node=" + http::Escape(env_.config.TcpAddress()) +
+                                     "&start=" + start_ + "&known=" + http::Escape(verdict_id_));
+  if (is_hurried_) request.deadline = now + kFirstVerdictTimeout;
+  if (!verdict_id_.empty()) request.deadline += wire::kReadVerdictHold;
   const auto response = std::make_shared<Result<http::ClientResponse>>();
   const Task then = UnlessSuperseded([this, response, now] { Receive(*response, now); });
   env_.sender.Send(std::move(request), [this, response, then](Result<http::ClientResponse> got) {
@@ -134,10 +161,7 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
     log::Info("Got a verdict", {{"leader", leader_}});
   env_.gate.NoteVerdict(start_, {SortedShardsIn(body, "behind"), SortedShardsIn(body, "covered")},
                         asked_at, now);
-  if (env_.on_down_members) {
-    env_.on_down_members(
-        {http::JsonTexts(body, "down-servers"), http::JsonTexts(body, "down-data-nodes")});
-  }
+  if (env_.on_down_members) env_.on_down_members(DownMembersIn(body));
   // The pause bounds the load if two gateways claim one node, and end each other's requests.
   env_.run_at(asked_at + kBetweenPollRounds / 5, UnlessSuperseded([this] { Ask(); }));
   env_.on_change();

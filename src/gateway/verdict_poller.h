@@ -32,7 +32,7 @@ struct PollerEnvironment {
   ReadGate& gate;
   Task on_change;  ///< Runs after a verdict, and at the end of a wait for one.
   std::vector<std::string> default_servers{};  ///< They are asked while the node names none.
-  /// Runs with each verdict. Optional.
+  /// Runs with each of the leader's lists. Optional.
   std::function<void(const wire::DownMembers&)> on_down_members = nullptr;
 };
 
@@ -47,7 +47,12 @@ class VerdictPoller {
  private:
   /// Reads the node's list of meta servers, and then asks them in turn.
   void BeginRound();
+  [[nodiscard]] http::ClientRequest RequestTo(const std::string& server,
+                                              const std::string& query) const;
   void Ask();
+  /// A new leader can take many seconds to judge the node, but knows at once which servers are
+  /// down. This repeats itself until that server fails, or a verdict arrives.
+  void AskForDownMembers(const std::string& server);
   void Receive(const Result<http::ClientResponse>& response, Instant asked_at);
   void PauseRound(const std::string& why);
   /// Returns a task that does nothing if another attempt has begun meanwhile.
@@ -65,6 +70,7 @@ class VerdictPoller {
   bool has_compared_lists_ = false;
   bool is_hurried_ = false;  ///< Reads may be waiting for this round.
   std::uint64_t attempt_ = 0;
+  std::uint64_t down_responses_ = 0;    ///< Only the newest one leads to another request.
   WorkerPool reader_{"servers", 1, 4};  ///< The node's disk must not be able to stall the loop.
 };
 

@@ -47,6 +47,12 @@ class Witnesses(GatewayCase):
         pc.wait_for("the request is withdrawn", lambda: self.respond() == b";\n")
         self.assertEqual(self.metric("address_refusals_total"), 1)
 
+    def test_a_leader_that_cannot_judge_the_node_is_still_a_witness(self):
+        self.meta.fields["id"] = ""
+        pc.wait_for("it is asked for the list alone", lambda: "down-only=true" in self.meta.requests.get(timeout=30)[0])
+        self.turn_on()
+        self.assertEqual(self.respond().decode(), self.address + ";\n")
+
     def test_a_new_script_is_asked_again_and_a_reset_ends_the_refusal(self):
         self.turn_on()
         self.requests.close()

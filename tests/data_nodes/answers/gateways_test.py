@@ -139,10 +139,13 @@ class DownMembers(Case):
                 return (verdict["down-servers"], verdict["down-data-nodes"]) == expected and verdict["id"]
             return pc.wait_for(f"the verdict names {expected}", id_if_named, 30, 0.1)
         healthy = wait_named([], [])
+        self.assertEqual(pc.request(follower.http, "GET", "/read-verdict?down-only=true")[0], 307)
         follower.kill()
         self.assertNotEqual(wait_named([follower.http], []), healthy)
         node.kill()
         wait_named([follower.http], [node.tcp])
+        self.assertEqual(cluster.leader().get_json("/read-verdict?down-only=true"), {
+            "id": "", "behind": [], "covered": [], "down-servers": [follower.http], "down-data-nodes": [node.tcp]})
 
 
 class Reports(Case):

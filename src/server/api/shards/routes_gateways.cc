@@ -11,27 +11,45 @@
 #include "base/numbers.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
+#include "server/gateways/down_members.h"
 
 namespace almanac::server::routes {
+namespace {
+
+void ReplyWithReadVerdict(const CallPtr& call, const std::string& id, const ReadVerdict& verdict) {
+  const auto list = [](const std::vector<ShardId>& shards) {
+    boost::json::array out;
+    for (const ShardId shard : shards) out.emplace_back(shard.value());
+    return out;
+  };
+  call->Json(boost::json::serialize(
+      boost::json::object{{"id", id},
+                          {"behind", list(verdict.behind)},
+                          {"covered", list(verdict.covered)},
+                          {"down-servers", boost::json::value_from(verdict.down.servers)},
+                          {"down-data-nodes", boost::json::value_from(verdict.down.data_nodes)}}));
+}
+
+}  // namespace
 
 void AwaitReadVerdict(const CallPtr& call) {
   JobParameters parameters(call);
+  if (call->Parameter("down-only") == "true") {
+    if (!parameters.Accept()) return;
+    const ApiContext& context = call->context();
+    ReadVerdict none;
+    if (const auto replica = context.store.consensus()) {
+      none.down =
+          FindDownMembers(*context.store.view()->cluster, replica->status(), context.data.census);
+    }
+    return ReplyWithReadVerdict(call, "", none);
+  }
   VerdictRequest request{parameters.Node("node"), parameters.Number("start"),
                          ParseUnsigned(call->Parameter("known"))};
   if (!parameters.Accept()) return;
   request.done = [call](const Result<ReadVerdict>& verdict) {
     if (!verdict) return call->Fail(verdict.error());
-    const auto list = [](const std::vector<ShardId>& shards) {
-      boost::json::array out;
-      for (const ShardId shard : shards) out.emplace_back(shard.value());
-      return out;
-    };
-    call->Json(boost::json::serialize(boost::json::object{
-        {"id", std::to_string(verdict->id)},
-        {"behind", list(verdict->behind)},
-        {"covered", list(verdict->covered)},
-        {"down-servers", boost::json::value_from(verdict->down.servers)},
-        {"down-data-nodes", boost::json::value_from(verdict->down.data_nodes)}}));
+    ReplyWithReadVerdict(call, std::to_string(verdict->id), *verdict);
   };
   call->context().data.verdicts.Hold(std::move(request));
 }
