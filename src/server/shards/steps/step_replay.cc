@@ -86,7 +86,8 @@ StepMemory StepMemory::After(model::TaskWait from, model::TaskWait to) && {
   const unsigned refreshes_so_far = from == to ? refreshes + 1 : 0;
   StepMemory next = std::move(*this).After(model::TaskStep::kCopy, model::TaskStep::kCopy);
   next.is_merged = from != TaskWait::kNone && to == TaskWait::kReady;
-  next.is_busy = has_written && refreshes_so_far < kTailsMax;
+  // At the limit, slow copies are marked as behind. The others, which waited for them, need more.
+  next.is_busy = has_written && refreshes_so_far < kTailsMax + kTailsMax / 4;
   next.refreshes = refreshes_so_far;
   if (from == TaskWait::kCopied && to == TaskWait::kNone) ++next.replaced_copies;
   return next;
