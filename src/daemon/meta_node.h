@@ -24,6 +24,7 @@
 #include "http/client/client.h"
 #include "http/server/exchange.h"
 #include "server/auth/authenticator.h"
+#include "server/census/census.h"
 #include "server/membership/join/admission.h"
 #include "server/watch/departed_hosts.h"
 #include "store/meta_directory.h"
