@@ -326,9 +326,9 @@ TEST(NextAction, CatchesUpUntilARoundWritesNothing) {
     StepMemory memory;
     ASSERT_THAT(Play(world, id, memory),
                 ElementsAre(kBarrier, kGrace, kHandoff, kMerge, kMerge, kIdentify));
-    EXPECT_EQ(memory.seen[3].operation, (ShardOperation{kMerge, kC, kB, copies::Mode::kAddMissing,
+    EXPECT_EQ(memory.seen[4].operation, (ShardOperation{kMerge, kC, kB, copies::Mode::kAddMissing,
                                                         ShardOperation::Purpose::kMergeOrUpload}));
-    EXPECT_EQ(memory.seen[4].operation,
+    EXPECT_EQ(memory.seen[3].operation,
               (ShardOperation{kMerge, kA, kB, copies::Mode::kSourceWins}));
     EXPECT_EQ(std::get<model::AdvanceTask>(Next(world, id, memory)).to, TaskStep::kRetire);
     memory.seen[3].merge.written = 1;
