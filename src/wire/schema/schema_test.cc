@@ -138,7 +138,10 @@ TEST(Schema, EveryPieceOfAMessageMustBeComplete) {
       message->GetReflection()->MutableUnknownFields(message)->AddLengthDelimited(field.number(),
                                                                                   "");
       ++pieces;
-      EXPECT_FALSE(DecodeCommand(Envelope(sample.type, body->SerializeAsString()), Source::kLog))
+      // An empty piece is complete only if its message has no required field.
+      EXPECT_EQ(
+          DecodeCommand(Envelope(sample.type, body->SerializeAsString()), Source::kLog).has_value(),
+          NewMessage(*field.message_type())->IsInitialized())
           << sample.name << " with an empty piece of " << path;
     });
   }
