@@ -140,7 +140,7 @@ std::string UnderWayText(const boost::json::object& job) {
   return count == 0 ? "" : ", " + std::to_string(count) + " under way";
 }
 
-std::string RateText(const boost::json::object& job) {
+std::string JobRateText(const boost::json::object& job) {
   return JsonNumber(job, "bytes-per-second") == 0 ? ""
                                                   : ", " + SizeText(job, "bytes-per-second") + "/s";
 }
@@ -208,13 +208,13 @@ std::string ProgressText(const boost::json::object& job) {
     const std::uint64_t count = JsonNumber(job, std::string("shards-") + outcome);
     if (count > 0) text += ", " + std::to_string(count) + " " + outcome;
   }
-  return text + RateText(job) + TimeLeftText(job);
+  return text + JobRateText(job) + TimeLeftText(job);
 }
 
 Progress ProgressOfJob(const boost::json::object& job) {
   const std::uint64_t percent = JobPercent(job);
   const std::uint64_t failed = JsonNumber(job, "shards-failed");
-  const std::string rate = RateText(job);
+  const std::string rate = JobRateText(job);
   return {percent, ProgressText(job),
           std::to_string(percent) + "% of steps; " + NumberText(job, "shards-done") + " of " +
               NumberText(job, "shards") + " done" + (rate.empty() ? UnderWayText(job) : "") +
