@@ -251,7 +251,7 @@ TEST(QuerierRule, ADamagedHolderYieldsOnlyToANodeThatIsNotDamaged) {
     return world.lease().owner;
   };
   ASSERT_EQ(holder_later(), kNodeA);
-  world.facts.nodes[kNodeA].is_damaged = world.facts.nodes[kNodeB].is_damaged = true;
+  for (auto& [id, node] : world.facts.nodes) node.is_damaged = true;
   EXPECT_EQ(holder_later(), kNodeA);
   world.facts.nodes[kNodeB].is_damaged = false;
   EXPECT_EQ(holder_later(), kNodeB);
