@@ -28,8 +28,8 @@ class DoubtsTest : public ::testing::Test {
   static constexpr NodeId kA{1};
   static constexpr NodeId kB{2};
   static constexpr ShardId kShard{1};
-  static constexpr Counters kFlushed{.file_bytes = 9000, .files = 1};
-  static constexpr Counters kNewlyWritten{.fields_created = 1, .points = 1, .cache_bytes = 50};
+  inline static const Counters kFlushed{.file_bytes = 9000, .files = 1};
+  inline static const Counters kNewlyWritten{.fields_created = 1, .points = 1, .cache_bytes = 50};
 
   void Begin(model::FeatureLevel level = model::kSupportedLevel, const Counters& copy = kFlushed) {
     cluster_ = model::BootstrapCluster({}, "m", "m", level);
