@@ -195,5 +195,20 @@ TEST(JobRegressions, ACancelledUploadOutlivesItsSource) {
   });
 }
 
+TEST(RemovedSource, AnUploadStaysIfTheRemainingOwnerLacksItsPoints) {
+  for (const bool is_only_copy : {true, false}) {
+    InWorld([&](World& world) {
+      const ShardId shard = world.AddShard({kA, kC}, 10);
+      world.on_uploaded = [&] {
+        if (is_only_copy) world.node(kC).copies[shard].points = {999};
+        world.Commit(model::DeleteDataNode{kA});
+      };
+      EXPECT_EQ(ResultOf(world, StartMove(world, shard)), TaskResult::kNodeRemoved);
+      world.RunFor(std::chrono::minutes(3));  // Sweeps run.
+      EXPECT_EQ(Holds(world, kB, shard), is_only_copy);
+    });
+  }
+}
+
 }  // namespace
 }  // namespace almanac::server::job_test

@@ -172,7 +172,7 @@ bool StepReplay::FindObstacle() {
   } else if ((fills || IsAdmitted()) && !Exists(task_.destination)) {
     GiveUp(TaskResult::kNodeRemoved, "the destination was removed from the cluster");
   } else if (fills && !Exists(task_.source)) {
-    GiveUp(TaskResult::kNodeRemoved, "the source was removed from the cluster");
+    GiveUpWithoutSource();
   } else if (fills && !Owns(task_.source)) {
     GiveUp(TaskResult::kOwnersChanged, Address(task_.source) + " does not own the shard");
   } else if (fills && Owns(task_.destination)) {
@@ -191,6 +191,29 @@ bool StepReplay::FindObstacle() {
     return false;
   }
   return true;
+}
+
+// A shard that loses its last owner goes to another node, without its points. The upload may then
+// be their only copy, so it is discarded only if an owner has all its values.
+void StepReplay::GiveUpWithoutSource() {
+  const std::string why = "the source was removed from the cluster";
+  const NodeId node = task_.destination;
+  if (task_.step == TaskStep::kCopy && !model::HasWaitingCopy(task_) && !IsExpendable() &&
+      owners_.size() == 1 && !Owns(node)) {
+    const ShardObservation* check = CheckUpload(
+        owners_.front(),
+        {Code::kUnlisted, Code::kUnflushed, Code::kNodeDown, Code::kFailed, Code::kRefused});
+    if (check == nullptr) return;
+    const bool is_spare =
+        check->code == Code::kUnlisted || (check->code == Code::kOk && check->merge.missing == 0);
+    // Apply() records a copy that is left this way as a surplus copy.
+    if (!is_spare) {
+      return Finish(TaskResult::kNodeRemoved,
+                    why + "; the copy on " + Address(node) +
+                        " is kept, because it may have points that no owner has");
+    }
+  }
+  GiveUp(TaskResult::kNodeRemoved, why);
 }
 
 void StepReplay::GiveUp(TaskResult result, const std::string& why) {

@@ -158,6 +158,7 @@ class StepReplay {
   void RunStep();
   /// Whether the task cannot continue as planned; then the action is set.
   [[nodiscard]] bool FindObstacle();
+  void GiveUpWithoutSource();
   void GiveUp(TaskResult result, const std::string& why);
   /// The observation, if its code is kOk or one of `accepted`.
   const ShardObservation* Ask(ShardOperation operation, Codes accepted = {});
