@@ -113,7 +113,7 @@ class Comparison {
     report_.source_version = copies_.source.reader().WholeVersion();
     delivery_ = copies_.source.reader().AsDelivery();
     LimitRound();
-    rechecked_at_ = Now();
+    rechecked_at_ = delivery_.read_at;  // A stream shows the files as they were at its start.
     if (!scans_source_last()) step = Scan(Side::kDestination, of_destination);
     for (int joins = 0; step && joins < kJoinsMax; ++joins) {
       const Attempt<JoinPlan> plan = Prepare();
