@@ -262,6 +262,26 @@ TEST(RemovalWindow, IsClosedAroundTheStartOfAGroupAndWhileAShardArrives) {
   });
 }
 
+TEST(RemovalWindow, IsCheckedAgainAfterALongProof) {
+  InWorld([](World& world) {
+    const ShardId old = world.AddShard({kA}, 1);
+    const JobId job = StartMove(world, old);
+    const Duration margin = LongGrace(World::kGrace);
+    WallTime start;
+    AtStep(world, TaskStep::kRetire, [&] {
+      // A group starts when the proof ends.
+      world.comparison_time = 5 * margin;
+      start = {world.wall_now().unix_nanos + world.comparison_time.count()};
+      world.Commit(model::CreateShardGroup{"db1", "rp", world.wall_now().unix_nanos});
+      world.Commit(model::TruncateShardGroups{start.unix_nanos});
+      world.Commit(model::CreateShardGroup{"db1", "rp", start.unix_nanos});
+    });
+    for (int i = 0; i < 1000 && Holds(world, kA, old); ++i) world.RunFor(seconds(1));
+    EXPECT_GT(world.wall_now().unix_nanos, start.unix_nanos + margin.count());
+    EXPECT_EQ(ResultOf(world, job), TaskResult::kDone);
+  });
+}
+
 TEST(ManyShards, ShareTheirGracesAndListings) {
   InWorld([](World& world) {
     model::StartJob job{.grace = Duration(seconds(60)).count()};

@@ -191,8 +191,15 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
   }
   if (!(is_empty ? TakeTurn(node) : TakeTurnToDelete(node))) return Spare::kInProgress;
   merge.purpose = Purpose::kProof;
+  const std::size_t first_pass = next_;
   for (int proof = 0; proof < kProofsMax; ++proof) {
-    if (const auto spare = MergeIntoOwners(owners, merge, version)) return *spare;
+    const std::optional<Spare> spare = MergeIntoOwners(owners, merge, version);
+    if (!spare) continue;
+    // The proof of a large shard can use up the margin of the removal window.
+    Duration took{};
+    for (std::size_t i = first_pass; i < next_; ++i) took += memory_.seen[i].took;
+    const bool is_late = spare == Spare::kProven && !is_empty && took > LongGrace(move_grace_) / 2;
+    return is_late && Ask({Kind::kWindow, node}) == nullptr ? Spare::kInProgress : *spare;
   }
   WaitOrGiveUp(WaitCause::kNode, "the owners still lack values of the copy on " + Address(node),
                TaskResult::kNodeFailed);
