@@ -65,11 +65,13 @@ void JobVerdicts::Verify(const TaskInCluster& at, copies::Progress& progress,
   const model::ShardTask& task = at.task();
   const model::ShardView shard = model::FindShard(at.cluster, task.shard);
   ReplicaCheck check{IdentityOf(task.shard, shard), {}};
+  const model::CopyStates& record = model::ObservationsOf(at.cluster).copies;
   for (const model::ShardOwner& owner : *shard.owners) {
     if (owner.node_id == task.replaced && owner.node_id != task.destination) continue;
     const model::Node* node = model::FindDataNode(at.cluster.public_state(), owner.node_id);
     if (node == nullptr || std::ranges::count(at.job.absent, node->id) > 0 ||
-        model::DisksOf(at.cluster).IsDisplaced(task.shard, node->id)) {
+        model::DisksOf(at.cluster).IsDisplaced(task.shard, node->id) ||
+        !model::StateOfCopy(record, task.shard, node->id).doubts.empty()) {
       return;
     }
     check.owners.push_back({.id = node->id, .address = node->tcp_address});
