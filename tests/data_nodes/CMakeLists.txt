@@ -82,7 +82,7 @@ almanac_scenario(real_nodes_power_cut_xfs_test power_cut_test 1800 "real-nodes;l
 
 # jobs/
 # The fake cannot count a range of time.
-almanac_scenario(real_nodes_busy_moves_test busy_moves_test 3600 "real-nodes;long" --nodes real BelowHalfTheRate)
+almanac_scenario(real_nodes_busy_moves_test busy_moves_test 3600 "real-nodes;long" --nodes real BelowHalfTheRate DuringTheRounds)
 almanac_scenario(real_nodes_large_moves_test busy_moves_test 3600 "real-nodes;long" --nodes real LikeTenGigabytes)
 almanac_data_node_test(deletes_test 900 long)
 almanac_data_node_test(hung_delete_test 1200 long)
@@ -155,7 +155,7 @@ almanac_scenario(real_nodes_ordinary_life_test ordinary_life_test 1500 "real-nod
 almanac_scenario(real_nodes_fault_sweep_test fault_sweep_test 1800 "real-nodes;long")
 add_test(NAME fault_injector_test COMMAND ${ALMANAC_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/run fault_injector_test)
 set_tests_properties(fault_injector_test PROPERTIES TIMEOUT 60 SKIP_RETURN_CODE 77 LABELS unit)
-# The matrix of commands and conditions: a sample for the quick tier, every cell on fakes, and a sample on real nodes.
+# The matrix of commands and conditions: a sample for the slow tier, every cell on fakes, and a sample on real nodes.
 almanac_scenario(fake_nodes_matrix_sample_test matrix_test 600 cluster --quick 6 --seed 1)
 foreach(half 1 2)
   almanac_scenario(fake_nodes_matrix_${half}_test matrix_test 3600 "cluster;long" --half ${half})

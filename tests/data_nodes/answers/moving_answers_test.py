@@ -64,11 +64,6 @@ class Case(volume_kit.VolumeCase):
             node.query("DELETE FROM m WHERE s = '3'", DATABASE)
         self.points = self.judge.single.data[0].count(DATABASE)
 
-    def change_leader(self):
-        other = next(server for server in self.cluster.nodes if server is not self.cluster.leader())
-        pc.wait_for("another leader", lambda: self.cluster.leader() is other
-                    or self.cluster.ctl("transfer-leader", other.http).returncode == 0, 30)
-
     def owner_sets(self):
         """The running owners of each shard, from the oldest group to the newest."""
         return [frozenset(node for node in owners if node.alive()) for owners in self.cluster.shards(DATABASE).values()]
@@ -143,7 +138,7 @@ class Moves(Case):
         self.disturb_before_the_join(job)
         with self.paused(job, lambda: self.has_joined(third)):
             self.write_new_group()
-            self.change_leader()
+            self.cluster.change_leader()
         self.ask_to_the_end(job, (third, fourth))
         for node in (first, second):
             self.assertEqual(node.shards().keys() & self.cluster.shards(DATABASE), set())
@@ -167,7 +162,7 @@ class Moves(Case):
         job = self.start("drain", first.tcp)
         (heir,) = (node for node in self.cluster.data if node.tcp == self.job(job)["tasks"][0]["dest"])
         self.disturb_before_the_join(job)
-        self.change_leader()
+        self.cluster.change_leader()
         self.ask_until(f"{heir.name} joins", lambda: self.has_joined(heir))
         self.write_new_group()
         self.ask_to_the_end(job, (second, heir))
@@ -192,7 +187,7 @@ class Moves(Case):
         (heir,) = (node for node in self.cluster.data if node.tcp == self.job(job)["tasks"][0]["dest"])
         with self.paused(job, lambda: self.has_joined(heir)):
             self.write_new_group("one")
-            self.change_leader()
+            self.cluster.change_leader()
         self.ask_to_the_end(job, (first, heir))
 
 
@@ -210,7 +205,7 @@ class Refills(Case):
         self.write_new_group()
         self.ask()
         self.cluster.must("jobs", "resume", str(job))
-        self.change_leader()
+        self.cluster.change_leader()
         self.ask_to_the_end(job, (first, second))
 
 
@@ -224,7 +219,7 @@ class BehindGateways(Case, gateway_kit.GatewayCase):
         job = self.start("drain", nodes[0].tcp)
         with self.paused_while_copying(job):
             self.write_new_group()
-        self.change_leader()
+        self.cluster.change_leader()
         self.ask_to_the_end(job)
         self.assertEqual(self.cluster.owned_by(nodes[0]), set())
         self.delete_points()
@@ -245,7 +240,7 @@ class BehindGateways(Case, gateway_kit.GatewayCase):
         job = len(self.jobs()) + 1
         disk_kit.restart(emptied, emptied.wipe)
         with self.paused(job):
-            self.change_leader()
+            self.cluster.change_leader()
         self.ask_to_the_end(job)
         self.wait_all_fit()
         dead.kill()

@@ -8,6 +8,7 @@ import bisect
 import collections
 import concurrent.futures
 import dataclasses
+import glob
 import itertools
 import os
 import threading
@@ -18,7 +19,7 @@ import operator_kit as kit
 import scenario
 import tls_kit
 import volume_kit
-from job_kit import DATABASE, bulk
+from job_kit import DATABASE, bulk, is_receiving
 from scenario import START, pc
 
 LAG_SECONDS = 5
@@ -99,12 +100,7 @@ class Case(tls_kit.TlsCase, volume_kit.VolumeCase):
     def is_ready(self, node):
         return node.alive() and pc.request(self.cluster.leader().http, "GET", f"/data-ready?node={node.tcp}")[0] == 200
 
-    def change_leader(self):
-        other = next(server for server in self.cluster.nodes if server is not self.cluster.leader())
-        pc.wait_for("another leader", lambda: self.cluster.leader() is other
-                    or self.cluster.ctl("transfer-leader", other.http).returncode == 0, 30)
-
-    def follow(self, job, owners, elects_at=""):
+    def follow(self, job, owners, elects_at="", watch=lambda task: None):
         """Runs the client until the job has ended. Returns whether `status` has named merge-write-rate meanwhile."""
         client, steps, was_noted, began, shown = Client(self, owners[0]), [], False, time.monotonic(), None
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -119,8 +115,9 @@ class Case(tls_kit.TlsCase, volume_kit.VolumeCase):
                     if step in ("join", "catch-up") and steps.count(step) % 5 == 0 and not was_noted:
                         was_noted = "merge-write-rate" in self.cluster.ctl("status").stdout
                     if step == elects_at and step not in steps:
-                        self.change_leader()
+                        self.cluster.change_leader()
                     steps.append(step)
+                    watch(state["tasks"][0])
                     for node in self.cluster.data:
                         client.ask(node)
                     time.sleep(0.5)
@@ -165,6 +162,32 @@ class BelowHalfTheRate(Case):
         self.assertFalse(self.follow(self.wait_for_job(), [other, emptied]))
 
 
+class DuringTheRounds(Case):
+    lapse = Lapse(flushes_each_second=False)
+
+    def test_a_delete_and_an_overwrite_of_values_that_a_round_has_read(self):
+        source, other, heir = self.begin_large()
+        job = self.start_move(source, heir)
+        pc.wait_for("the upload runs", lambda: is_receiving(heir), 60)
+        # A round writes these values last, because it follows the order of the names.
+        source.write(DATABASE, [f"zone v=1i {START + n}" for n in range(100)], consistency="all")
+        struck = []
+
+        def strike(task):
+            if not struck and task["step"] == "copy" and has_merged():
+                struck.append(task)
+                source.query(f"DELETE FROM zone WHERE time >= {START + 50}", DATABASE, timeout=120)
+                source.write(DATABASE, [f"zone v=2i {START + n}" for n in range(50)], consistency="all")
+
+        def has_merged():
+            return any(map(os.path.getsize, glob.glob(f"{heir.root}/wal/{DATABASE}/*/1/*.wal")))
+
+        self.follow(job, [other, heir], watch=strike)
+        self.assertTrue(struck)
+        for node in (other, heir):
+            self.assertEqual([row["v"] for row in node.query("SELECT v FROM zone", DATABASE)], [2] * 50)
+
+
 class AboveTheRate(Case):
     lapse = Lapse(values_per_second=1500)
 
@@ -172,7 +195,10 @@ class AboveTheRate(Case):
         if not scenario.GATEWAYS:
             self.skipTest("it needs --gateways")
         source, other, heir, _ = self.begin_large(spare_nodes=2, servers=3)
-        self.assertTrue(self.follow(self.start_move(source, heir), [other, heir], elects_at="join"))
+        readiness = []
+        self.assertTrue(self.follow(self.start_move(source, heir), [other, heir], elects_at="join",
+                                    watch=lambda _: readiness.append(self.is_ready(heir))))
+        self.assertIn(False, readiness)
         self.wait_readiness(heir, "ok")
 
 

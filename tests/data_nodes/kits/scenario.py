@@ -103,6 +103,11 @@ class Cluster(harness.Cluster):
                 pc.wait_for(f"{node.name} counts {count} points in {database}",
                             lambda node=node: node.count(database) == count, seconds, 0.1)
 
+    def change_leader(self) -> None:
+        other = next(server for server in self.nodes if server is not self.leader())
+        pc.wait_for("another leader", lambda: self.leader() is other
+                    or self.ctl("transfer-leader", other.http).returncode == 0, 30)
+
     def let_the_leader_see(self) -> None:
         """Waits until the leader has marked the disk of each running data node, and has noted the written shards."""
         running = [node for node in self.data if node.alive() and node.meta_servers()]

@@ -76,6 +76,20 @@ TEST_F(Rounds, AShortRoundScansTheSourceOnceAndALongOneSeesADelete) {
   EXPECT_TRUE(d_.copy->Values() == s_.copy->Values());
 }
 
+TEST_F(Rounds, ADeleteDuringALongScanIsNotUndone) {
+  Restart({});
+  ASSERT_TRUE(Merge(round_).IsSettled());
+  Fill(s_, Integers(key_, 500, 10));
+  s_.after_stream = [this, is_first = true]() mutable {
+    if (!std::exchange(is_first, false)) return;
+    s_.copy->Delete(key_, {505, 600});
+    nodes_.clock.Advance(std::chrono::seconds(30));
+  };
+  EXPECT_EQ(Merge({.mode = Mode::kSourceWins, .is_provisional = true, .is_round = true}).written,
+            5U);
+  EXPECT_TRUE(d_.copy->Values() == s_.copy->Values());
+}
+
 TEST_F(Rounds, ARoundEndsIfItsValuesArrivedFaster) {
   SlowDownWrites();
   Fill(s_, Integers(key_, 500, 2000));
