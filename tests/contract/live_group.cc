@@ -20,6 +20,7 @@
 #include "consensus/raft/node/member_files.h"
 #include "consensus/raft/node/raft_node.h"
 #include "contract_group.h"
+#include "testing/patience.h"
 #include "testing/temporary_directory.h"
 
 namespace almanac::contract {
@@ -58,8 +59,8 @@ class LiveGroup final : public ContractGroup {
   [[nodiscard]] consensus::Consensus& at(RaftId id) override { return node(id); }
   [[nodiscard]] Journal& journal(RaftId id) override { return seats_.at(id)->journal; }
   [[nodiscard]] bool WaitFor(const std::function<bool()>& holds) override {
-    return PollUntil(clock_, clock_.Now() + std::chrono::seconds(60), std::chrono::milliseconds(2),
-                     holds);
+    return PollUntil(clock_, clock_.Now() + Patiently(std::chrono::seconds(60)),
+                     std::chrono::milliseconds(2), holds);
   }
   void Isolate(RaftId id) override {
     isolated_.insert(id);
@@ -144,7 +145,7 @@ class LiveGroup final : public ContractGroup {
   void Join(RaftId id) {
     StartEmpty(id);
     RaftNode& leader = node(RaftId(1));
-    const Deadline deadline = clock_.Now() + std::chrono::seconds(60);
+    const Deadline deadline = clock_.Now() + Patiently(std::chrono::seconds(60));
     Check(Await<void>([&](StatusDone done) { leader.AddLearner(id, std::move(done)); }, deadline,
                       "adding a learner"));
     Check(Await<void>([&](StatusDone done) { leader.Promote(id, std::move(done)); }, deadline,

@@ -19,13 +19,14 @@
 #include "base/clock.h"
 #include "http/client/client.h"
 #include "testing/cluster/process.h"
+#include "testing/patience.h"
 #include "testing/temporary_directory.h"
 
 namespace almanac::testing {
 
 /// Waits until `holds`, asking again and again; false after `patience`.
 [[nodiscard]] bool Eventually(const std::function<bool()>& holds,
-                              Duration patience = std::chrono::seconds(20));
+                              Duration patience = Patiently(std::chrono::seconds(20)));
 
 /// Lines of the section [meta], as TOML: {"election-timeout", "\"300ms\""}.
 using MetaSettings = std::map<std::string, std::string>;
@@ -104,7 +105,8 @@ class MetaGroup {
   [[nodiscard]] std::vector<std::string> HttpAddresses() const;
   /// The number of the server that all running servers name as their leader; nothing if they don't
   /// agree in time.
-  [[nodiscard]] std::optional<std::size_t> Leader(Duration patience = std::chrono::seconds(20));
+  [[nodiscard]] std::optional<std::size_t> Leader(
+      Duration patience = Patiently(std::chrono::seconds(20)));
 
  private:
   [[nodiscard]] std::optional<std::size_t> AgreedLeader() const;

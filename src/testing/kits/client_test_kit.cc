@@ -8,6 +8,7 @@
 
 #include "base/os/await.h"
 #include "model/apply/apply.h"
+#include "testing/patience.h"
 #include "wire/command_codec.h"
 #include "wire/data_codec.h"
 #include "wire/response_codec.h"
@@ -37,7 +38,8 @@ std::pair<std::string, std::string> SplitUrl(const std::string& url) {
 
 bool Eventually(const std::function<bool()>& holds) {
   const SystemClock clock;
-  return PollUntil(clock, clock.Now() + kTestTimeout, std::chrono::milliseconds(1), holds);
+  return PollUntil(clock, clock.Now() + Patiently(kTestTimeout), std::chrono::milliseconds(1),
+                   holds);
 }
 
 FakeService::FakeService(std::uint8_t group)

@@ -27,6 +27,7 @@
 #include "base/random.h"
 #include "consensus/raft/node/member_files.h"
 #include "consensus/raft/node/raft_node.h"
+#include "testing/patience.h"
 #include "testing/slowness.h"
 #include "testing/temporary_directory.h"
 
@@ -242,7 +243,8 @@ class RaftNodeTest : public ::testing::Test {
   }
 
   [[nodiscard]] bool Eventually(const std::function<bool()>& holds) {
-    return PollUntil(clock_, clock_.Now() + kPatience, std::chrono::milliseconds(5), holds);
+    return PollUntil(clock_, clock_.Now() + Patiently(kPatience), std::chrono::milliseconds(5),
+                     holds);
   }
 
   /// Waits for the answer.
@@ -250,7 +252,7 @@ class RaftNodeTest : public ::testing::Test {
     const auto promise = std::make_shared<std::promise<Status>>();
     std::future<Status> future = promise->get_future();
     call([promise](Status status) { promise->set_value(std::move(status)); });
-    if (future.wait_for(kPatience) != std::future_status::ready) {
+    if (future.wait_for(Patiently(kPatience)) != std::future_status::ready) {
       return Fail(ErrorCode::kTimeout, "no answer");
     }
     return future.get();

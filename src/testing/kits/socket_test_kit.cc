@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/os/await.h"
+#include "testing/patience.h"
 
 namespace almanac::http {
 namespace {
@@ -42,7 +43,8 @@ const tls::ClientContext& TlsContext() {
 
 bool Eventually(const std::function<bool()>& holds) {
   const SystemClock clock;
-  return PollUntil(clock, clock.Now() + kTestTimeout, std::chrono::milliseconds(1), holds);
+  return PollUntil(clock, clock.Now() + Patiently(kTestTimeout), std::chrono::milliseconds(1),
+                   holds);
 }
 
 int RawMessage::status() const {
@@ -79,7 +81,7 @@ RawConnection::RawConnection(std::uint16_t port, int receive_buffer, bool with_t
 void RawConnection::ShakeHands() {
   ::fcntl(fd_.get(), F_SETFL, O_NONBLOCK);
   tls_ = TlsContext().Connect(fd_.get(), "127.0.0.1");
-  const Instant deadline = Now() + kTestTimeout;
+  const Instant deadline = Now() + Patiently(kTestTimeout);
   for (;;) {
     const tls::Session::Step step = tls_->Handshake();
     if (step == tls::Session::Step::kDone) return;
@@ -95,7 +97,7 @@ void RawConnection::Close() {
 }
 
 bool RawConnection::Send(std::string_view bytes) {
-  const Instant deadline = Now() + kTestTimeout;
+  const Instant deadline = Now() + Patiently(kTestTimeout);
   while (tls_ != nullptr && !bytes.empty()) {
     const IoOutcome put = tls_->Write(std::array{bytes});
     if (put.kind == IoOutcome::Kind::kMoved) {
@@ -139,7 +141,7 @@ bool RawConnection::Fill(Instant deadline) {
 }
 
 std::optional<RawMessage> RawConnection::Receive(bool has_body) {
-  const Instant deadline = Now() + kTestTimeout;
+  const Instant deadline = Now() + Patiently(kTestTimeout);
   std::size_t head_end = 0;
   while ((head_end = buffer_.find("\r\n\r\n")) == std::string::npos) {
     if (!Fill(deadline)) return std::nullopt;
@@ -167,7 +169,7 @@ std::optional<RawMessage> RawConnection::Receive(bool has_body) {
 }
 
 std::optional<std::string> RawConnection::ReceiveExactly(std::size_t bytes) {
-  const Instant deadline = SystemClock().Now() + kTestTimeout;
+  const Instant deadline = SystemClock().Now() + Patiently(kTestTimeout);
   while (buffer_.size() < bytes) {
     if (!Fill(deadline)) return std::nullopt;
   }
@@ -177,7 +179,7 @@ std::optional<std::string> RawConnection::ReceiveExactly(std::size_t bytes) {
 }
 
 std::optional<std::string> RawConnection::ReceiveAll() {
-  const Instant deadline = Now() + kTestTimeout;
+  const Instant deadline = Now() + Patiently(kTestTimeout);
   while (Fill(deadline)) {
   }
   if (!is_ended_) return std::nullopt;

@@ -27,6 +27,7 @@
 #include "consensus/raft/transport/pool_runner.h"
 #include "consensus/raft/transport/tcp_transport.h"
 #include "testing/kits/certificate_test_kit.h"
+#include "testing/patience.h"
 
 namespace almanac::consensus::raft {
 
@@ -170,7 +171,7 @@ class RecordedEvents final : public TransportEvents {
   }
   [[nodiscard]] bool Wait(const Condition& holds) {
     std::unique_lock lock(mutex_);
-    return changed_.wait_for(lock, kPatience, [&] { return holds(log_); });
+    return changed_.wait_for(lock, Patiently(kPatience), [&] { return holds(log_); });
   }
   [[nodiscard]] Log log() const {
     const std::lock_guard lock(mutex_);
@@ -393,7 +394,8 @@ class RawCaller {
   }
   [[nodiscard]] bool WaitFor(short events) {
     pollfd ready{fd_, events, 0};
-    const auto millis = std::chrono::duration_cast<std::chrono::milliseconds>(kPatience).count();
+    const auto millis =
+        std::chrono::duration_cast<std::chrono::milliseconds>(Patiently(kPatience)).count();
     return ::poll(&ready, 1, static_cast<int>(millis)) == 1;
   }
   int fd_ = -1;
