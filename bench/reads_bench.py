@@ -193,8 +193,11 @@ def late_writes(node: data_node.DataNode, times: list[int]) -> contextlib.Abstra
 def expect_complete(site: Site, values: int) -> None:
     for node in site.nodes:
         if node.alive() and site.shard in node.shards():
-            (counts,) = node.query("SELECT count(*) FROM cpu", DATABASE, timeout=PATIENCE_SECONDS)
-            if (counted := sum(count for name, count in counts.items() if name.startswith("count_"))) != values:
+            # One query for all series would need more memory than the shard has bytes.
+            queries = [f"SELECT count(*) FROM cpu WHERE host =~ /{end:02}$/" for end in range(100)]
+            counted = sum(count for query in queries for row in node.query(query, DATABASE, timeout=PATIENCE_SECONDS)
+                          for name, count in row.items() if name.startswith("count_"))
+            if counted != values:
                 raise pc.ClusterError(f"{node.name} has {counted} of {values} values")
 
 
