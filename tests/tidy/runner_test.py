@@ -44,6 +44,7 @@ FILES = {
         {"name": "release", "generator": "Ninja", "binaryDir": "build/release"}]}),
     "program": "#!/bin/sh\necho $1 >>events\n. ./$1.sh",
     "tests/durations.txt": "# A comment.\n12 other_test\n",
+    "tests/slow_tests.txt": "# A comment.\n",
     **dict.fromkeys(("scripts/setup", "scripts/test_all", "core.sh", "unit.sh", "events"), ""),
 }
 
@@ -81,6 +82,16 @@ class Runs(unittest.TestCase):
         self.assertEqual(self.read("events").split(), ["build-server", "core", "build-unit_test", "unit"])
         self.write("core.sh", "")
         self.assertRegex(self.finish(self.start()), "(?s)2/2 Test.*\n100% tests passed, 0 tests failed out of 2\n$")
+
+    def test_a_slow_test_is_built_and_run_only_in_its_tier(self):
+        self.write("tests/slow_tests.txt", "unit_*")
+        self.finish(self.start())
+        self.assertEqual(self.read("events").split(), ["build-server", "core"])
+        self.finish(self.start("--slow"))
+        self.assertEqual(self.read("events").split()[2:], ["build-unit_test", "unit"])
+        for pattern, error in (("typo", "no test matches typo"), ("*_M09", "takes a core requirement")):
+            self.write("tests/slow_tests.txt", pattern)
+            self.assertIn(error, self.finish(self.start(), 1))
 
     def test_a_failed_build_or_an_empty_selection_fails(self):
         self.assertIn("no test matches", self.finish(self.start("typo"), 1))

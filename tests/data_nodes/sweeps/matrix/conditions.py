@@ -27,7 +27,7 @@ class Condition:
     needs_replica: bool = False
     #: It arises only while every node runs.
     needs_all: bool = False
-    #: Its cells wait for no timer of the leader, so they suit the quick tier.
+    #: Its cells wait for no timer of the leader, so they suit the sample in CI.
     is_quick: bool = False
 
 
