@@ -37,3 +37,7 @@ def dashboard():
 
 def manual():
     return (ROOT / "docs/monitoring.md").read_text()
+
+
+def alert_reference():
+    return (ROOT / "docs/metrics.md").read_text()
