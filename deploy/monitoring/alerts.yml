@@ -271,7 +271,6 @@ groups:
           description: Their points cannot be read. Start the data nodes that hold them, and check those nodes' logs.
           command: influxd-ctl show-shards -m
 
-      # Raise the limit if copying one shard takes longer.
       - alert: AlmanacJobStuck
         expr: job:almanac_job_stalled_seconds > 3600
         for: 5m

@@ -165,7 +165,7 @@ void AddDeltas(const DeltaCounters& deltas, Families& to) {
   to.Value(Number(deltas.rejected.value()), {{"reason", "rejected"}});
 }
 
-void AddJobs(const model::ShardJobs& jobs, WallTime now, Families& to) {
+void AddJobs(const model::ShardJobs& jobs, const JobDriver& driver, WallTime now, Families& to) {
   using enum model::JobState;
   to.Begin("jobs", "Shard jobs, active or in the history, by state.", MetricType::Gauge);
   for (const auto state : {kRunning, kPaused, kCancelling, kDone, kFailed, kCancelled}) {
@@ -175,10 +175,12 @@ void AddJobs(const model::ShardJobs& jobs, WallTime now, Families& to) {
   std::int64_t oldest = now.unix_nanos;
   for (const auto& job : jobs.jobs) {
     if (job->state == kRunning || job->state == kCancelling) {
-      oldest = std::min(oldest, job->advanced_at);
+      const WallTime read_at = driver.Transfers(job->id).advanced_at;
+      oldest = std::min(oldest, std::max(job->advanced_at, read_at.unix_nanos));
     }
   }
-  to.Gauge("job_stalled_seconds", "The longest time since a running job last took a step.",
+  to.Gauge("job_stalled_seconds",
+           "The longest time since a running job took a step or read new bytes.",
            Seconds(Duration(now.unix_nanos - oldest)));
 }
 
@@ -261,7 +263,7 @@ std::string MetricsText(const MetricsSources& sources) {
   AddState(sources, *view, families);
   metrics::AddClusterMetrics(GatherCluster(sources.health), families);
   AddVerification(sources.verifier, *view->cluster, families);
-  AddJobs(model::JobsOf(*view->cluster), sources.now(), families);
+  AddJobs(model::JobsOf(*view->cluster), sources.jobs, sources.now(), families);
   AddJobWork(sources.jobs.measurements(), families);
   AddRequests(sources, families);
   return families.Text();

@@ -70,6 +70,8 @@ struct JobTransfers {
   std::uint64_t bytes_read = 0;
   std::uint64_t new_bytes = 0;  ///< See StepBytes::CountNew().
   TransferTimer timer{};
+  std::uint64_t sampled_new_bytes = 0;  ///< Includes the operations that were running.
+  WallTime advanced_at{};               ///< When `sampled_new_bytes` last grew.
   std::map<model::TaskStep, StepCost> costs{};
   std::map<std::size_t, Task> tasks{};  ///< The running ones, by their position in the job.
 };

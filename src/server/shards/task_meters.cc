@@ -28,10 +28,15 @@ JobTransfers JobDriver::Transfers(model::JobId id) const {
 void JobDriver::SampleTransfers(model::JobId id) {
   JobTransfers& transfers = transfers_[id];
   std::uint64_t total = transfers.bytes_read;
+  std::uint64_t new_bytes = transfers.new_bytes;
   const auto end = active_tasks_.lower_bound({id.Next(), 0});
   for (auto entry = active_tasks_.lower_bound({id, 0}); entry != end; ++entry) {
-    total += entry->second->progress.bytes_read;
+    const std::uint64_t read = entry->second->progress.bytes_read;
+    total += read;
+    new_bytes += entry->second->step_bytes.CountNew(read);
   }
+  if (new_bytes > transfers.sampled_new_bytes) transfers.advanced_at = env_.clock.WallNow();
+  transfers.sampled_new_bytes = new_bytes;
   transfers.timer.Sample(total, env_.clock.Now());
 }
 

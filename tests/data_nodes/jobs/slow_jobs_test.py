@@ -37,6 +37,12 @@ class SlowJobs(job_kit.JobCase):
         self.assertRegex(shown, r" [1-9]\d?% of its steps; .*, \d+\.\d KiB/s, about \w+ left for transfers")
         self.assertRegex(self.cluster.ctl("status").stdout, r" [1-9]\d?% of its steps")
         self.assertGreater(self.cluster.answer("copy-shard-status")[0]["current-size"], 100_000)
+
+        def stalled_seconds():
+            page = pc.request(self.cluster.leader().http, "GET", "/metrics")[2].decode()
+            return float(re.search(r"(?m)^almanac_job_stalled_seconds (\S+)", page)[1])
+        pc.wait_for("new bytes count as progress", lambda: stalled_seconds() < 1, 20, 0.2)
+        self.assertEqual(self.job(number)["tasks"][0]["step"], "copy")
         tool = [os.path.join(harness.BIN, "influxd-ctl"), "-bind", self.cluster.nodes[0].http]
         with Terminal([*tool, "jobs", "show", str(number), "-wait", "50s"], {"TERM": "xterm"}) as terminal:
             self.assertRegex(terminal.expect(" left"), r"\[[#.]+\] \d+% .* KiB/s, about \w+ left")
