@@ -193,5 +193,7 @@ almanac_gateway_test(real_nodes_gateway_reboot_test reboot_test 3600 "real-nodes
                      -k behind_gateways -k every_host)
 almanac_gateway_test(real_nodes_gateway_matrix_test matrix_test 1200 "real-nodes;long" --nodes real --minutes 5)
 set_tests_properties(real_nodes_gateway_matrix_test PROPERTIES PROCESSORS 1)
+# HAProxy takes a node out if a TLS handshake needs a second.
+set_tests_properties(real_nodes_reboot_test real_nodes_gateway_reboot_test PROPERTIES PROCESSORS 1)
 # It is also skipped without ALMANAC_REFERENCE_META.
 almanac_gateway_test(real_nodes_healthy_day_test healthy_day_test 2400 "real-nodes;long" --nodes real)
