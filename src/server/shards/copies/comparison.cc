@@ -25,7 +25,8 @@ constexpr int kRoundPercentMax = 90;
 
 class Comparison {
  public:
-  Comparison(const Operation& operation, const Pair& pair, const MergeOptions& options)
+  Comparison(const Operation& operation, const Pair& pair, const MergeOptions& options,
+             Duration first_recheck)
       : operation_(operation),
         tuning_(operation.shared.tuning),
         pair_(pair),
@@ -33,7 +34,8 @@ class Comparison {
         copies_{{operation, pair.source, Side::kSource},
                 {operation, pair.destination, Side::kDestination}},
         types_(operation, pair),
-        writer_(operation, pair) {}
+        writer_(operation, pair),
+        recheck_after_(first_recheck) {}
 
   MergeReport Run() {
     report_.is_explained = options_.explains_missing;
@@ -243,11 +245,13 @@ class Comparison {
   Attempt<> RecheckValues(const ValueBatch& batch, std::span<Value> values) {
     for (const Side side : {Side::kDestination, Side::kSource}) {
       // During a round, the destination's new files hold only what that round has written.
-      if (side == Side::kDestination && options_.is_round && writer_.written() > 0) continue;
+      const bool is_known = scans_source_last() || (options_.is_round && writer_.written() > 0);
+      if (side == Side::kDestination && is_known) continue;
       const Status searched = copies_[side].RecheckValues(batch, values);
       if (!searched) return ReadFailure(searched.error(), side);
     }
     rechecked_at_ = Now();
+    recheck_after_ = tuning_.recheck_interval;
     return {};
   }
 
@@ -370,7 +374,7 @@ class Comparison {
         operation_.task.deliveries.at({pair_.source, pair_.destination}).is_outrun = true;
         return tl::unexpected(Failure{Outcome::kOutrun, "clients write faster than the merge"});
       }
-      if (writer_.is_flushed() && Now() - rechecked_at_ > tuning_.recheck_interval) {
+      if (writer_.is_flushed() && Now() - rechecked_at_ > recheck_after_) {
         writing_left_ -= Now() - resumed_at;
         step = RecheckValues(batch, values.subspan(i));
         resumed_at = Now();
@@ -392,6 +396,7 @@ class Comparison {
   Both<ComparedCopy> copies_;
   TypeCheck types_;
   ValueWriter writer_;
+  Duration recheck_after_;
   MergeReport report_;
   std::uint64_t surplus_ = 0;
   Delivery delivery_;
@@ -408,7 +413,14 @@ class Comparison {
 
 MergeReport CompareAndMerge(const Operation& operation, const Pair& pair,
                             const MergeOptions& options) {
-  return Comparison(operation, pair, options).Run();
+  return Comparison(operation, pair, options, operation.shared.tuning.recheck_interval).Run();
+}
+
+MergeReport CompareInsteadOfTail(const Operation& operation, const Pair& pair, bool is_round) {
+  const MergeOptions options{.mode = is_round ? Mode::kSourceWins : Mode::kTail,
+                             .is_provisional = true,
+                             .is_round = is_round};
+  return Comparison(operation, pair, options, operation.shared.tuning.tail_time_max).Run();
 }
 
 }  // namespace almanac::server::copies

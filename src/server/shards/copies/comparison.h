@@ -27,4 +27,9 @@ namespace almanac::server::copies {
 [[nodiscard]] MergeReport CompareAndMerge(const Operation& operation, const Pair& pair,
                                           const MergeOptions& options);
 
+/// Sends the values that a tail could not send. Before the join, it may write for as long as a tail
+/// without a recheck, whose flushes would be compacted and would spoil the next tail too.
+[[nodiscard]] MergeReport CompareInsteadOfTail(const Operation& operation, const Pair& pair,
+                                               bool is_round);
+
 }  // namespace almanac::server::copies

@@ -90,6 +90,23 @@ TEST_F(Rounds, ADeleteDuringALongScanIsNotUndone) {
   EXPECT_TRUE(d_.copy->Values() == s_.copy->Values());
 }
 
+TEST_F(Rounds, AComparisonInPlaceOfATailRechecksOnlyAfterTheTimeOfATail) {
+  Restart({});
+  ASSERT_TRUE(Merge(round_).IsSettled());
+  const auto scans_for = [this](int first, int seconds_per_write) {
+    int scans = 0;
+    Fill(s_, Integers(key_, first, 6000)).Compact();
+    s_.after_stream = [&] { ++scans; };
+    d_.on_write = [&] { nodes_.clock.Advance(std::chrono::seconds(seconds_per_write)); };
+    nodes_.clock.Advance(std::chrono::minutes(1));
+    EXPECT_EQ(Merge({.mode = Mode::kTail, .is_round = true}).written, 6000U);
+    return scans;
+  };
+  const int without_recheck = scans_for(1000, 0);
+  EXPECT_EQ(scans_for(10'000, 3), without_recheck);
+  EXPECT_GT(scans_for(20'000, 6), without_recheck);
+}
+
 TEST_F(Rounds, ARoundEndsIfItsValuesArrivedFaster) {
   SlowDownWrites();
   Fill(s_, Integers(key_, 500, 2000));

@@ -62,10 +62,7 @@ MergeReport MergeTail(const Operation& operation, const Pair& pair, const MergeO
   if (!is_complete) {
     report = {is_complete.error().outcome, is_complete.error().reason};
   } else if (!*is_complete) {
-    report = CompareAndMerge(operation, pair,
-                             {.mode = options.is_round ? Mode::kSourceWins : Mode::kTail,
-                              .is_provisional = true,
-                              .is_round = options.is_round});
+    report = CompareInsteadOfTail(operation, pair, options.is_round);
   }
   report.written += writer.written();
   return report;
