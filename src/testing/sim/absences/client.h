@@ -40,6 +40,7 @@ class Client {
     History& history = hosts_[&host];
     history.sick_at = Instant::max();
     history.can_go_unnoticed = can_go_unnoticed;
+    for (const auto& [key, queue] : host.queues) history.had_queue_at[key.first] = now();
     // The leader cannot learn that a queue has been delivered until its sender is back.
     for (auto& [target, its] : hosts_) {
       const auto queue = history.had_queue_at.find(target->id);
