@@ -84,9 +84,13 @@ void StepReplay::Discard() {
     // List first: the listing blocks until the node has finished indexing an interrupted upload.
     const ShardObservation* listed = List(node);
     if (listed == nullptr) return;
-    const bool is_gone =
-        listed->code == Code::kUnlisted || (IsShardLive() ? DeleteUnfinished(node) : Delete(node));
-    if (!is_gone) return;
+    if (listed->code == Code::kUnlisted) {
+      // The node may have an earlier copy that failed to open. With this, Apply() records the copy
+      // as surplus instead of unfinished, so that it is compared before a deletion.
+      const Owners undone = IsShardLive() ? Disown(node, {}, false) : Owners();
+      return Finish(task_.result, task_.detail, undone);
+    }
+    if (!(IsShardLive() ? DeleteUnfinished(node) : Delete(node))) return;
   }
   Finish(task_.result, task_.detail);
 }
