@@ -29,6 +29,22 @@ std::uint64_t NextEpoch(std::uint64_t recorded, std::uint64_t random) {
   return (GenerationOf(last) + 1) << kGenerationShift | random % (1U << kGenerationShift);
 }
 
+std::uint64_t EpochOfNewDisk(std::uint64_t recorded, std::uint64_t random) {
+  return NextEpoch(NextEpoch(recorded, random), random);
+}
+
+std::uint64_t FindHiddenMarker(std::uint64_t recorded, const ShardListing& listing) {
+  // Markers that only await their removal have the generations just before the recorded one.
+  std::uint64_t generation = GenerationOf(recorded);
+  for (auto marker = listing.markers.rbegin(); marker != listing.markers.rend(); ++marker) {
+    const std::uint64_t epoch = datanode::EpochOf(marker->shard);
+    if (FamilyOf(epoch) != FamilyOf(recorded)) continue;
+    if (GenerationOf(epoch) + 1 < generation) return epoch;
+    generation = std::min(generation, GenerationOf(epoch));
+  }
+  return 0;
+}
+
 std::uint64_t RecordedEpoch(const model::Cluster& cluster, NodeId node) {
   const model::NodeDisk* disk = model::DisksOf(cluster).Find(node);
   return disk == nullptr ? 0 : disk->epoch;

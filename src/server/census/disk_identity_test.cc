@@ -44,6 +44,22 @@ TEST_F(DiskIdentity, EveryEpochIsTheIdOfAMarker) {
   }
 }
 
+TEST_F(DiskIdentity, OnlyAMarkerFromBeforeANewDiskWasHidden) {
+  const std::uint64_t before = NextEpoch(0, 7);
+  const std::uint64_t renewed = EpochOfNewDisk(before, 8);
+  const std::uint64_t restarted = NextEpoch(renewed, 9);
+  const auto hidden_among = [](const std::vector<std::uint64_t>& epochs) {
+    ShardListing listed;
+    for (const std::uint64_t epoch : epochs) {
+      listed.markers.emplace_back().shard = datanode::MarkerOf(epoch);
+    }
+    return FindHiddenMarker(epochs.back(), listed);
+  };
+  EXPECT_EQ(hidden_among({renewed, restarted, NextEpoch(restarted, 1)}), 0U);
+  EXPECT_EQ(hidden_among({before, renewed}), before);
+  EXPECT_EQ(hidden_among({before, renewed, restarted}), before);
+}
+
 TEST_F(DiskIdentity, TheRecordedMarkerWins) {
   EXPECT_EQ(Identify({earlier_, recorded_, later_}, 1).kind, DiskKind::kSame);
   log_bytes_ = 0;

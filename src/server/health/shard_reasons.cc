@@ -214,7 +214,7 @@ void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
       reason->commands.front() = "influxd-ctl strays";
     }
     if (std::ranges::any_of(report.shards->faults, lacks_copy)) {
-      reason->advice = std::string(kRepeatDrop) + "otherwise " + reason->advice;
+      reason->advice = std::string(kRepeatDrop) + kRepairFirst + "otherwise " + reason->advice;
     }
   }
 }

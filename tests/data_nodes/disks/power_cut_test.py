@@ -275,6 +275,59 @@ class XfsWithScript(Cuts, unittest.TestCase):
 class Ext4WithoutScript(Cuts, unittest.TestCase):
     file_system, has_script = mounts.Ext4, False
 
+    def hide_everything(self, is_brief=False):
+        """Returns the two owners. The second has one more point, but its marker and its shard fail to open."""
+        self.begin(copies=2, members=2)
+        healthy, host = sorted(self.hosts[:2], key=lambda each: each.server is not self.cluster.leader())
+        earlier = host.node.markers()
+        host.node.stop()
+        host.node.start(wait=False).wait_up(PATIENCE)
+        pc.wait_for("the marker is replaced", lambda: (now := host.node.markers()) and not now & earlier, PATIENCE, 0.1)
+        pc.wait_for("both owners take a write", lambda: self.write() is None, PATIENCE)
+        host.node.write_shard(DATABASE, 1, job_kit.lines([POINTS]))
+        self.cut([host], manifests(MARKER), is_brief=is_brief)
+        pc.wait_for("the disk counts as changed", lambda: self.cluster.let_the_leader_see() or self.cluster.must(
+            "events", "-action", "data-node.disk", "-o", "json"), 60)
+        return healthy.node, host
+
+    def repair_late(self, host):
+        host.node.stop()
+        self.assertIn("removed", host.repair())
+        host.node.start(wait=False).wait_up(PATIENCE)
+        self.cluster.let_the_leader_see()
+
+    def assert_heal_is_refused(self, why):
+        done = self.cluster.ctl("heal", "-y", "-wait", "2m", timeout=PATIENCE)
+        self.assertIn(why, " ".join((done.stdout + done.stderr).split()))
+
+    @until_the_cut_strikes
+    def test_hidden_shards_take_the_clients_even_after_a_brief_cut(self):
+        _, host = self.hide_everything(is_brief=True)
+        self.assertEqual(pc.request(self.cluster.leader().http, "GET", f"/data-ready?node={host.node.tcp}")[0], 409)
+
+    @until_the_cut_strikes
+    def test_a_hidden_copy_survives_a_refill_before_its_repair(self):
+        healthy, host = self.hide_everything()
+        self.assert_heal_is_refused("failed to open")
+        self.repair_late(host)
+        self.assert_heal_is_refused("strays merge")
+        self.cluster.must("strays", "merge", host.node.tcp, "1", "-y", "-wait", "2m")
+        self.assertEqual(healthy.count(DATABASE), POINTS + 1)
+
+    @until_the_cut_strikes
+    def test_a_hidden_copy_brings_no_deleted_point_back(self):
+        healthy, host = self.hide_everything()
+        delete = f"DELETE FROM m WHERE time >= {scenario.START + 500}"
+        pc.wait_for("the delete succeeds", lambda: not healthy.query(delete, DATABASE), PATIENCE, 0.5)
+        self.repair_late(host)
+        # After a flush and a restart, no replayed log shows that the points are old.
+        host.node.flush_shard(1)
+        host.node.stop()
+        host.node.start(wait=False).wait_up(PATIENCE)
+        self.cluster.let_the_leader_see()
+        self.assert_heal_is_refused("strays delete")
+        self.assertEqual(healthy.count(DATABASE), 500)
+
 
 class XfsWithoutScript(Cuts, unittest.TestCase):
     file_system, has_script = mounts.Xfs, False

@@ -105,6 +105,24 @@ bool ReturnWatch::NeedsNewMarker(const DataNodeReport& node, Process& process) {
 Status ReturnWatch::Examine(const DataNodeReport& node, const Process& process,
                             DiskFinding* found) {
   using model::DiskKind;
+  if (process.has_shown_marker && found->shown != found->recorded) {
+    // A host that loses its power closes no link, so this may be another process.
+    const std::int64_t known = node.presence.start.shown;
+    const auto statistics = StatisticsOf(node, node.listing->asked_at).value;
+    if (known != 0 && (!statistics->started || StartOf(*statistics) != known)) {
+      if (statistics->started) env_.nodes.Unlink(node.node.tcp_address);
+      return Fail(ErrorCode::kUnavailable, "it may have restarted meanwhile");
+    }
+  }
+  const auto cluster = env_.store.cluster();
+  const model::NodeDisk* disk = model::DisksOf(*cluster).Find(node.node.id);
+  if (disk != nullptr && disk->kind == DiskKind::kNew && !disk->displaced.empty() &&
+      found->shown == found->recorded) {
+    if (const std::uint64_t hidden = FindHiddenMarker(found->recorded, *node.listing)) {
+      *found = {DiskKind::kOld, hidden, found->recorded};
+      return {};
+    }
+  }
   if (found->recorded == 0 || process.has_shown_marker) {
     // No disk changes under a running process.
     if (found->shown != found->recorded) found->kind = DiskKind::kSame;
@@ -237,7 +255,8 @@ bool ReturnWatch::IdentifyAndMarkDisk(const DataNodeReport& node) {
 
 Status ReturnWatch::Mark(const DataNodeReport& node, const DiskFinding& found, Process& process) {
   if (process.epoch == 0 || process.epoch == found.recorded) {
-    process.epoch = NextEpoch(found.recorded, env_.random.Next());
+    const auto next = found.kind == model::DiskKind::kNew ? EpochOfNewDisk : NextEpoch;
+    process.epoch = next(found.recorded, env_.random.Next());
   }
   // A leader of an earlier level takes any marker with a size for one that has its log.
   const bool has_file = env_.store.cluster()->feature_level() >= model::NoteFiles::kLevel;
