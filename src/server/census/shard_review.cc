@@ -288,7 +288,7 @@ class ShardRules {
     if (!expected) return false;
     const std::uint64_t cached = *expected;
     // Each value takes 8 bytes or more, so a smaller cache shows a delete since the node's start.
-    // An earlier reading of another owner may then predate that delete.
+    // An earlier reading or listing of another owner may then predate that delete.
     const ShardCounters& own = *copy.counters;
     const bool has_only_empty_writes = own.log_bytes > 0 && !copy.lists_points();
     const bool has_deleted =
@@ -304,7 +304,8 @@ class ShardRules {
       const std::uint64_t surplus =
           cached - std::min(cached, CacheBytesBefore(other, copy.read_at()));
       return other.counters->file_bytes > kFlushGrowthMax * surplus ||
-             (cached == 0 && other.counters->cache_bytes > 0 && other.lists_points() &&
+             (cached == 0 && !has_deleted && other.counters->cache_bytes > 0 &&
+              other.lists_points() &&
               other.node.listing->asked_at + kFirstWriteSpread < copy.read_at());
     });
   }

@@ -220,6 +220,10 @@ class CopyScenario {
       cluster_.Commit(model::DeleteShardGroup{"db2", "rp", group});
     }
     for (Host& each : cluster_.hosts) {
+      const bool is_start_recorded =
+          server::HistoryOfFiles(*cluster_.metadata(), each.id, kOtherShard).started ==
+          each.started().unix_nanos;
+      if (!expires && !is_start_recorded) checker_.NoteDropAfterStart(each, kOtherShard);
       each.disk.copies.erase(kOtherShard);
       cluster_.Sleep(Between(world_.random(), {}, milliseconds(300)));
     }

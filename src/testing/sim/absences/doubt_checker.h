@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -28,6 +29,10 @@ class DoubtChecker {
   void NoteHarm(const Host& host, ShardId shard) {
     harms_[{shard, host.id}] = {host.disk.PointsOf(shard)};
   }
+
+  /// A drop removes this copy before any leader has recorded its node's start. That looks exactly
+  /// like a failure to open, until the drop reaches the metadata.
+  void NoteDropAfterStart(const Host& host, ShardId shard) { dropped_.emplace(shard, host.id); }
 
   /// What the leader says of the copy, including kDamaged. There must be a leader.
   [[nodiscard]] server::fitness::Conditions ConditionsOf(const Host& host, ShardId shard) const {
@@ -48,7 +53,9 @@ class DoubtChecker {
           CheckHarmed(*owner, id, harm->second);
         } else if (cluster_.leader() != 0) {
           ++counts_["a healthy copy was judged"];
-          Expect(!IsBlamed(*owner, id), *owner, "is healthy, but counts as damaged");
+          if (!IsBlamed(*owner, id)) continue;
+          Expect(dropped_.contains({id, owner->id}), *owner, "is healthy, but counts as damaged");
+          ++counts_["limit: a drop met the first listing after a start"];
         }
       }
     }
@@ -99,6 +106,7 @@ class DoubtChecker {
   SimCluster& cluster_;
   Counts& counts_;
   std::map<std::pair<ShardId, NodeId>, Harm> harms_;
+  std::set<std::pair<ShardId, NodeId>> dropped_;
 };
 
 }  // namespace almanac::testing::sim::absences
