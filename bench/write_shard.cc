@@ -29,6 +29,8 @@ int main(int argc, char** argv) {
       variant == 0 ? testing::ShardLayout{{{1, 4}}} : testing::WeeklyLayout(variant - 1);
   layout.missing_per_mille = std::stoull(words[7]);
   layout.has_overwrites = true;
+  // A node ends a file at 2 GiB, and reports its size in 32 bits. A value takes about 13 bytes.
+  layout.file_values_max = 160'000'000;
   const auto values = testing::GenerateShard(
       {std::stoull(words[2]), std::stoull(words[3]), std::stoll(words[4]), std::stoll(words[5])},
       layout, [&](const almanac::tsm::FileName& name) {
