@@ -190,8 +190,11 @@ Certainty Census::AbsenceSince(const DataNodeReport& node) const {
   // A node that an earlier leader has added or marked already has clients, and keeps them during
   // this leader's check. Without statistics, no check is possible.
   const auto since = members_since_.find(node.node.id);
-  const bool is_inherited = since != members_since_.end() && since->second < report_->leads_since &&
-                            env_.clock.Now() < report_->leads_since + kFirstCheckMax;
+  const Instant now = env_.clock.Now();
+  // Just after an election, the last report is still a follower's, which has no review.
+  const Instant elected = report_->review ? report_->leads_since : now;
+  const bool is_inherited =
+      since != members_since_.end() && since->second < elected && now < elected + kFirstCheckMax;
   presence.is_checked =
       node.presence.is_checked || is_marked || is_inherited || !env_.watches_activity;
   return presence.AbsenceSince(node.listing ? node.listing->asked_at : Instant::min());
