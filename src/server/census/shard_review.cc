@@ -54,6 +54,13 @@ struct SeenCopy {
   }
   [[nodiscard]] bool is_readable() const { return listed != nullptr && !listed->has_error; }
   [[nodiscard]] bool lists_points() const { return is_readable() && listed->has_points(); }
+  /// Each value takes 8 bytes or more, so a smaller cache without files shows a delete since the
+  /// node's start. It needs `counters`.
+  [[nodiscard]] bool shows_delete() const {
+    const bool has_only_empty_writes = counters->log_bytes > 0 && !lists_points();
+    const std::uint64_t writes = has_only_empty_writes ? 0 : counters->cache_writes;
+    return counters->files == 0 && counters->cache_bytes < 8 * std::max(counters->points, writes);
+  }
   [[nodiscard]] Instant read_at() const { return node.report->reading.asked_at; }
   [[nodiscard]] const ShardCounters* earlier_counters() const {
     const Sighting& earlier = node.earlier;
@@ -287,12 +294,8 @@ class ShardRules {
     const std::optional<std::uint64_t> expected = ExpectedCacheBytes(copy);
     if (!expected) return false;
     const std::uint64_t cached = *expected;
-    // Each value takes 8 bytes or more, so a smaller cache shows a delete since the node's start.
-    // An earlier reading or listing of another owner may then predate that delete.
-    const ShardCounters& own = *copy.counters;
-    const bool has_only_empty_writes = own.log_bytes > 0 && !copy.lists_points();
-    const bool has_deleted =
-        own.cache_bytes < 8 * std::max(own.points, has_only_empty_writes ? 0 : own.cache_writes);
+    // After a delete, an earlier reading or listing of another owner may still show the points.
+    const bool has_deleted = copy.shows_delete();
     return std::ranges::any_of(copies_, [&](const SeenCopy& other) {
       // Deleted points stay in their files until a compaction, but leave the index at once.
       if (other.counters == nullptr || other.counters->indexed_series == 0U ||
@@ -304,8 +307,8 @@ class ShardRules {
       const std::uint64_t surplus =
           cached - std::min(cached, CacheBytesBefore(other, copy.read_at()));
       return other.counters->file_bytes > kFlushGrowthMax * surplus ||
-             (cached == 0 && !has_deleted && other.counters->cache_bytes > 0 &&
-              other.lists_points() &&
+             (cached == 0 && !has_deleted && !other.shows_delete() &&
+              other.counters->cache_bytes > 0 && other.lists_points() &&
               other.node.listing->asked_at + kFirstWriteSpread < copy.read_at());
     });
   }

@@ -208,6 +208,15 @@ class CopyScenario {
     }
   }
 
+  /// Whether the present leader has read the statistics of the host's present process.
+  [[nodiscard]] bool IsStartKnown(const Host& of) const {
+    if (cluster_.leader() == 0) return false;
+    const auto review = cluster_.report()->review;
+    if (!review || !review->sightings.contains(of.id)) return false;
+    const auto& statistics = review->sightings.at(of.id).statistics;
+    return statistics && StartOf(*statistics) == of.started().unix_nanos;
+  }
+
   /// A drop removes the files before it changes the metadata, and an expiry does so afterwards.
   void DropOtherShard() {
     if (!cluster_.shards.at(kOtherShard).takes_writes) return;
@@ -220,10 +229,7 @@ class CopyScenario {
       cluster_.Commit(model::DeleteShardGroup{"db2", "rp", group});
     }
     for (Host& each : cluster_.hosts) {
-      const bool is_start_recorded =
-          server::HistoryOfFiles(*cluster_.metadata(), each.id, kOtherShard).started ==
-          each.started().unix_nanos;
-      if (!expires && !is_start_recorded) checker_.NoteDropAfterStart(each, kOtherShard);
+      if (!expires && !IsStartKnown(each)) checker_.NoteEarlyDrop(each, kOtherShard);
       each.disk.copies.erase(kOtherShard);
       cluster_.Sleep(Between(world_.random(), {}, milliseconds(300)));
     }

@@ -30,9 +30,9 @@ class DoubtChecker {
     harms_[{shard, host.id}] = {host.disk.PointsOf(shard)};
   }
 
-  /// A drop removes this copy before any leader has recorded its node's start. That looks exactly
+  /// A drop removes this copy before the leader knows when its node started. That looks exactly
   /// like a failure to open, until the drop reaches the metadata.
-  void NoteDropAfterStart(const Host& host, ShardId shard) { dropped_.emplace(shard, host.id); }
+  void NoteEarlyDrop(const Host& host, ShardId shard) { dropped_.emplace(shard, host.id); }
 
   /// What the leader says of the copy, including kDamaged. There must be a leader.
   [[nodiscard]] server::fitness::Conditions ConditionsOf(const Host& host, ShardId shard) const {
@@ -55,7 +55,7 @@ class DoubtChecker {
           ++counts_["a healthy copy was judged"];
           if (!IsBlamed(*owner, id)) continue;
           Expect(dropped_.contains({id, owner->id}), *owner, "is healthy, but counts as damaged");
-          ++counts_["limit: a drop met the first listing after a start"];
+          ++counts_["limit: a drop met the leader's first listing of a process"];
         }
       }
     }
