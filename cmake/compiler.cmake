@@ -29,6 +29,12 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O2 -fno-semantic-interposition")
 set(ALMANAC_HOT_LIBRARIES base consensus datanode gateway http http_rope_gzip http_server raft raft_guard_switches raft_log
     raft_node raft_snapshot raft_transport server_copies server_fitness server_planner server_watch sha256 sim sim_cluster
     sim_guard_switches store tls tsm wire)
+set(ALMANAC_COLD_OPTIONS -O1)
+# -O2 implies these options, and g++ ignores a precompiled header that was made with other machine options.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13
+   AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  list(APPEND ALMANAC_COLD_OPTIONS -munroll-only-small-loops -mvzeroupper)
+endif()
 
 # By default, g++ spends much of its time collecting garbage. This lets each compiler use 1 GB before it starts.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

@@ -38,7 +38,7 @@ function(almanac_library name)
   target_compile_options(almanac_${name} PRIVATE ${ALMANAC_WARNINGS})
   target_link_libraries(almanac_${name} PUBLIC ${A_DEPS} PRIVATE ${A_PRIVATE_DEPS})
   if(NOT ALMANAC_CLIENT_ONLY AND NOT name IN_LIST ALMANAC_HOT_LIBRARIES)
-    target_compile_options(almanac_${name} PRIVATE $<$<CONFIG:Release>:-O1>)
+    target_compile_options(almanac_${name} PRIVATE "$<$<CONFIG:Release>:${ALMANAC_COLD_OPTIONS}>")
   endif()
   if(name MATCHES "^(server_|(backup|ctl|daemon|offline|sim_cluster|sim_shards|store|test_data_node|wire)$)"
      AND NOT name STREQUAL "server_config")
