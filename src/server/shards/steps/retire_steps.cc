@@ -180,6 +180,12 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
     GiveUp(TaskResult::kNodeFailed, Address(node) + " keeps its files: " + handoff->reason);
     return Spare::kInProgress;
   }
+  return ProveInWindow(owners, merge, version);
+}
+
+StepReplay::Spare StepReplay::ProveInWindow(const Nodes& owners, ShardOperation merge,
+                                            std::string* version) {
+  const NodeId node = merge.node;
   // Deleting an empty copy cannot drop series from the index, so it needs no removal window.
   // Otherwise each of a node's many refills would wait until the previous one had caught up.
   bool is_empty = false;

@@ -103,6 +103,9 @@ class StepReplay {
   /// Shows that the owners have every value of the copy on `node`, whose version it stores. With
   /// kCompare it writes nothing, and refuses a copy that has more.
   [[nodiscard]] Spare ProveSpare(NodeId node, Mode mode, Reach reach, std::string* version);
+  /// The last part of ProveSpare(): takes the node's turn, and repeats `merge` as the proof.
+  [[nodiscard]] Spare ProveInWindow(const Nodes& owners, ShardOperation merge,
+                                    std::string* version);
   /// One merge into each owner. kProven only if none lacked a value.
   [[nodiscard]] std::optional<Spare> MergeIntoOwners(const Nodes& owners, ShardOperation merge,
                                                      std::string* version);
