@@ -7,6 +7,7 @@ the last process in it, however it ends.
 """
 import contextlib
 import fcntl
+import glob
 import os
 import shutil
 import struct
@@ -18,6 +19,7 @@ import time
 IN_NAMESPACE = "ALMANAC_PRIVATE_MOUNTS"
 EXT4_IOC_SHUTDOWN = 0x8004587D   # XFS_IOC_GOINGDOWN has the same number and flags.
 NO_LOG_FLUSH = 2
+LOOP_GET_STATUS64, LOOP_INFO64_BYTES = 0x4C05, 232
 BALLAST = "ballast"
 
 
@@ -126,12 +128,14 @@ class Image(Mount):
 
     def holds(self, descriptor):
         """Whether the open file is on a loop device whose backing file is this image."""
-        device = os.fstat(descriptor).st_dev
-        try:
-            with open("/sys/dev/block/%d:%d/loop/backing_file" % (os.major(device), os.minor(device)), "rb") as f:
-                return os.path.samefile(f.read().rstrip(b"\n"), self.image)
-        except FileNotFoundError:
-            return False
+        device, image = os.fstat(descriptor).st_dev, os.stat(self.image)
+        # The device itself is asked, because a chroot may have no /sys.
+        for path in glob.glob("/dev/loop[0-9]*"):
+            if os.stat(path).st_rdev == device:
+                with open(path, "rb") as loop:
+                    status = fcntl.ioctl(loop, LOOP_GET_STATUS64, bytes(LOOP_INFO64_BYTES))
+                return struct.unpack_from("QQ", status) == (image.st_dev, image.st_ino)
+        return False
 
     def cut_power(self):
         """From now on nothing reaches the disk, not even the journal; whoever writes gets an error."""
