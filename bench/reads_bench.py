@@ -193,7 +193,7 @@ def late_writes(node: data_node.DataNode, times: list[int]) -> contextlib.Abstra
 def expect_complete(site: Site, values: int) -> None:
     for node in site.nodes:
         if node.alive() and site.shard in node.shards():
-            # One query for all series would need more memory than the shard has bytes.
+            # Each query counts a hundredth of the series, so that the node need not open all of them at once.
             queries = [f"SELECT count(*) FROM cpu WHERE host =~ /{end:02}$/" for end in range(100)]
             counted = sum(count for query in queries for row in node.query(query, DATABASE, timeout=PATIENCE_SECONDS)
                           for name, count in row.items() if name.startswith("count_"))
