@@ -8,6 +8,7 @@ import re
 import backup_kit
 import job_kit
 import scenario
+import wide_kit
 from job_kit import DATABASE, bulk, is_receiving, lines
 from scenario import harness, pc
 
@@ -39,8 +40,7 @@ class SlowJobs(job_kit.JobCase):
         self.assertGreater(self.cluster.answer("copy-shard-status")[0]["current-size"], 100_000)
 
         def stalled_seconds():
-            page = pc.request(self.cluster.leader().http, "GET", "/metrics")[2].decode()
-            return float(re.search(r"(?m)^almanac_job_stalled_seconds (\S+)", page)[1])
+            return wide_kit.metrics(self.cluster)["almanac_job_stalled_seconds"]
         pc.wait_for("new bytes count as progress", lambda: stalled_seconds() < 1, 20, 0.2)
         self.assertEqual(self.job(number)["tasks"][0]["step"], "copy")
         tool = [os.path.join(harness.BIN, "influxd-ctl"), "-bind", self.cluster.nodes[0].http]
