@@ -66,10 +66,15 @@ TEST(JobDriver, CancellingAddsNoOwnerAndCleansUp) {
     InWorld([&](World& world) {
       const ShardId shard = world.AddShard({kA}, 10);
       const JobId id = StartMove(world, shard);
-      AtStep(world, step, [&] {
+      const auto cancel = [&] {
         if (step != TaskStep::kClear) world.node(kB).copies[shard].points.insert(999);
         world.Commit(model::CancelTask{id, 0});
-      });
+      };
+      if (step == TaskStep::kCopy) {
+        world.on_uploaded = cancel;
+      } else {
+        AtStep(world, step, cancel);
+      }
       EXPECT_EQ(ResultOf(world, id), TaskResult::kCancelled);
       EXPECT_THAT(world.Owners(shard), ElementsAre(kA));
       EXPECT_FALSE(Holds(world, kB, shard));

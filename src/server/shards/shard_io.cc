@@ -309,6 +309,7 @@ ShardObservation ShardIo::Upload(const Request& request) {
       request.progress, request.stop);
   probes_.EndUpload(target, request.stop);
   ShardObservation seen = Judge(request, report.outcome, report.reason);
+  seen.copy_bytes = report.bytes;
   if (report.outcome == copies::Outcome::kDone) {
     probes_.CountUpload(target.id, report.bytes);
     const std::lock_guard lock(mutex_);

@@ -81,6 +81,40 @@ TEST(Sweep, DeletesAnUnfinishedCopyWithoutAMergeLongAfterItsJob) {
   });
 }
 
+TEST(Sweep, KeepsAnEarlierCopyThatOpensAfterAJobHasBegunToReplaceIt) {
+  for (const bool is_down : {false, true}) {
+    for (const bool changes_leader : {false, true}) {
+      InWorld([&](World& world) {
+        const ShardId shard = world.AddShard({kA}, 10);
+        const JobId id = StartMove(world, shard);
+        AtStep(world, TaskStep::kCopy, [&] {
+          world.node(kB).copies[shard].points = {1000};
+          if (is_down) world.Crash(kB, seconds(30));
+          world.Commit(model::CancelTask{id, 0});
+          if (changes_leader) world.ChangeLeader();
+        });
+        EXPECT_EQ(ResultOf(world, id), TaskResult::kCancelled);
+        world.RunFor(seconds(200));
+        EXPECT_THAT(world.node(kB).copies[shard].points, ElementsAre(1000)) << is_down;
+        EXPECT_EQ(world.node(kA).copies[shard].points.size(), 10U);
+      });
+    }
+  }
+}
+
+TEST(Sweep, ACancelledTaskDeletesTheUploadOfAnEarlierLeader) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA}, 10);
+    const JobId id = StartMove(world, shard);
+    world.on_uploaded = [&] {
+      world.Commit(model::CancelTask{id, 0});
+      world.ChangeLeader();
+    };
+    EXPECT_EQ(ResultOf(world, id), TaskResult::kCancelled);
+    EXPECT_FALSE(Holds(world, kB, shard));
+  });
+}
+
 TEST(Sweep, NeverMergesADestinationThatWasDownWhenItsMoveWasUndone) {
   for (const bool misses_delete : {false, true}) {
     InWorld([&](World& world) {

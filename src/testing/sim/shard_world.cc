@@ -426,17 +426,18 @@ server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair
   Wait(upload_time_min + upload_time_max / 100 * static_cast<int>(1 + random_.Below(100)), stop);
   const auto outcome = during_upload ? during_upload(progress) : kDone;
   --target->incoming_copies;
-  if (outcome != kDone) return {outcome, "the upload was interrupted"};
-  if (target->is_full) return {kNoSpace, "no space left on device"};
-  if (target->rejects_uploads) return {kNotAccepted, "the node did not take the files in"};
-  if (target->returned_at != starts.second) return {kRetry, "connection reset"};
+  const std::uint64_t half = files.points.size() / 2;
+  if (outcome != kDone) return {outcome, "the upload was interrupted", half};
+  if (target->is_full) return {kNoSpace, "no space left on device", half};
+  if (target->rejects_uploads) return {kNotAccepted, "the node did not take the files in", half};
+  if (target->returned_at != starts.second) return {kRetry, "connection reset", half};
   const bool is_whole = source->is_up && source->returned_at == starts.first && target->is_up &&
                         !stop.stop_requested();
   if (!is_whole) std::erase_if(files.points, [](auto point) { return point % 2 == 1; });
   if (observer != nullptr) observer->OnTransfer(shard, NodeAt(pair.source), files, files.points);
   target->copies[shard] = {
       .points = files.points, .version = ++last_number_, .values = files.values};
-  if (!is_whole) return {kRetry, "connection reset"};
+  if (!is_whole) return {kRetry, "connection reset", half};
   progress.bytes_uploaded += files.points.size();
   if (on_uploaded) on_uploaded();
   return {kDone, "", files.points.size()};

@@ -3,6 +3,7 @@
 """A copy that no job recorded is reported, and is merged or deleted only on request."""
 import os
 import shutil
+from pathlib import Path
 
 import disk_kit
 import job_kit
@@ -77,6 +78,30 @@ class Strays(job_kit.JobCase):
         self.assertEqual((numbers_on(owner), numbers_on(node)), (list(range(1000)), list(range(900, 1100))))
         self.cluster.must("strays", "merge", node.tcp, *kit.TO_THE_END)
         self.assert_only_on([owner], range(1100))
+
+    def test_a_copy_that_opens_after_a_cancelled_move_is_kept(self):
+        (owner,) = self.begin(keys=SWEEPING)
+        node = self.add_foreign(DATABASE, lines(range(900, 1100)))
+        node.flush_shard(1)
+        folder, hidden = Path(node.data_dir, DATABASE, "rp/1"), Path(node.root, "hidden")
+        disk_kit.restart(node, lambda: folder.rename(hidden))
+        self.cluster.let_the_leader_see()
+        # The owner cannot stream the shard while these names are taken, so the move sends no file.
+        obstacles = [Path(owner.data_dir, DATABASE, f"rp/1/{number}.tmp") for number in range(1, 500)]
+        for obstacle in obstacles:
+            obstacle.mkdir()
+        move = self.start_move(owner, node)
+        self.wait_step(move, "copy")
+        node.kill()
+        self.cluster.must("jobs", "cancel", str(move))
+        self.assert_ends(move, "cancelled")
+        hidden.rename(folder)
+        for obstacle in obstacles:
+            obstacle.rmdir()
+        node.start()
+        self.cluster.let_the_leader_see()
+        self.assertIn("strays merge", self.assert_ends(move + 1, "refused", 90))  # The sweep.
+        self.assertEqual((numbers_on(owner), numbers_on(node)), (list(range(1000)), list(range(900, 1100))))
 
     def test_an_owners_copy_is_no_stray(self):
         (owner,) = self.begin()

@@ -21,6 +21,8 @@ bool StepMemory::ForgetIfDiskChanged(const TaskInCluster& at) {
   created.clear();
   rounds = 0;
   has_upload = is_merged = false;
+  const model::NodeDisk* destination = model::DisksOf(at.cluster).Find(at.task().destination);
+  if (destination != nullptr && destination->changed_in > read_as_of) has_sent_files = false;
   donor = fuller = NodeId();
   return true;
 }

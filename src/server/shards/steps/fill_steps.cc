@@ -121,18 +121,11 @@ void StepReplay::RefuseUnlessDropped(const std::string& why) {
 bool StepReplay::DropEarlierAttempt() {
   const NodeId node = task_.destination;
   if (!TakeTurnToDelete(node)) return false;
-  std::uint64_t surplus = 0;
-  for (const NodeId donor : SourceFirst()) {
-    const ShardObservation* pass =
-        Ask({Kind::kMerge, node, donor, Mode::kCompare, Purpose::kCheckUpload},
-            {Code::kUnlisted, Code::kUnflushed});
-    if (pass == nullptr) return false;
-    surplus = pass->code != Code::kOk || pass->merge.is_explained ? 0 : pass->merge.missing;
-    if (surplus == 0) break;
-  }
-  if (surplus == 0 || IsExpendable()) return Delete(node);
-  const std::string why = "the copy on " + Address(node) + " has " + FormatCount(surplus, "value") +
-                          " that its source lacks";
+  const std::optional<std::uint64_t> surplus = CountSurplus();
+  if (!surplus) return false;
+  if (*surplus == 0 || IsExpendable()) return Delete(node);
+  const std::string why = "the copy on " + Address(node) + " has " +
+                          FormatCount(*surplus, "value") + " that its source lacks";
   if (Waited(WaitCause::kNode) < kDropLag) {
     action_ = TaskRetry{0, WaitCause::kNode, why};
   } else {
@@ -141,6 +134,19 @@ bool StepReplay::DropEarlierAttempt() {
     Finish(TaskResult::kRefused, why + ", so both are kept; " + StrayAdvice(node));
   }
   return false;
+}
+
+std::optional<std::uint64_t> StepReplay::CountSurplus() {
+  std::uint64_t surplus = 0;
+  for (const NodeId donor : SourceFirst()) {
+    const ShardObservation* pass =
+        Ask({Kind::kMerge, task_.destination, donor, Mode::kCompare, Purpose::kCheckUpload},
+            {Code::kUnlisted, Code::kUnflushed});
+    if (pass == nullptr) return std::nullopt;
+    surplus = pass->code != Code::kOk || pass->merge.is_explained ? 0 : pass->merge.missing;
+    if (surplus == 0) break;
+  }
+  return surplus;
 }
 
 bool StepReplay::Fits(std::uint64_t node_bytes) {

@@ -151,7 +151,7 @@ struct ShardObservation {
   Duration pause{};              ///< kNotYet.
   Duration down_for{};           ///< How long the node that caused a failure has been down.
   std::uint64_t node_bytes = 0;  ///< kList: the size of all copies on the node.
-  std::uint64_t copy_bytes = 0;  ///< kList.
+  std::uint64_t copy_bytes = 0;  ///< kList. For kUpload, what it sent, even if it failed.
   NodeId best{};                 ///< kRank.
   copies::MergeReport merge{};
   copies::IndexReport index{};  ///< kIndex.
@@ -173,6 +173,9 @@ struct StepMemory {
   std::map<WaitCause, Duration> waited{};
   /// The destination holds a finished upload in which no comparison has found a fault.
   bool has_upload = false;
+  /// An upload has reached the destination, so its copy is this task's. Until then, the node may
+  /// have an earlier copy, which it does not list if it failed to open. Lasts into kDiscard.
+  bool has_sent_files = false;
   /// The driver's gate lets the task join without its move.
   bool joins_alone = false;
   /// The driver's gate lets a refill copy its shard, but not join yet.

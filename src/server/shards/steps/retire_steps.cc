@@ -84,15 +84,29 @@ void StepReplay::Discard() {
     // List first: the listing blocks until the node has finished indexing an interrupted upload.
     const ShardObservation* listed = List(node);
     if (listed == nullptr) return;
-    if (listed->code == Code::kUnlisted) {
-      // The node may have an earlier copy that failed to open. With this, Apply() records the copy
-      // as surplus instead of unfinished, so that it is compared before a deletion.
-      const Owners undone = IsShardLive() ? Disown(node, {}, false) : Owners();
-      return Finish(task_.result, task_.detail, undone);
+    if (listed->code == Code::kUnlisted) return LeaveCopy(task_.detail);
+    if (MayBeEarlierCopy()) {
+      const std::optional<std::uint64_t> surplus = CountSurplus();
+      if (!surplus) return;
+      if (*surplus > 0) {
+        return GiveUp(TaskResult::kRefused, "the copy has values that its source lacks");
+      }
     }
     if (!(IsShardLive() ? DeleteUnfinished(node) : Delete(node))) return;
   }
   Finish(task_.result, task_.detail);
+}
+
+bool StepReplay::MayBeEarlierCopy() const {
+  return task_.step == TaskStep::kDiscard && !memory_.has_sent_files && IsShardLive() &&
+         !IsExpendable() && !Owns(task_.destination);
+}
+
+// The sweep deletes an unfinished copy without a comparison. If the last step disowns the
+// destination, every feature level records its copy as surplus instead, even if it was no owner.
+void StepReplay::LeaveCopy(std::string detail) {
+  Finish(task_.result, std::move(detail),
+         MayBeEarlierCopy() ? Disown(task_.destination, {}, false) : Owners());
 }
 
 // A destination that was an owner may hold the only copy of a point. A waiting copy took no writes,

@@ -59,6 +59,7 @@ void StepMemory::Add(ShardObservation observation) {
   if (operation.kind == Kind::kUpload) {
     if (last.code == kCut) ++cut_uploads;
     has_upload = last.code == kOk;
+    has_sent_files = has_sent_files || has_upload || last.copy_bytes > 0;
     if (has_upload) donor = operation.node;
   } else if (operation.kind == Kind::kMerge && last.code != kFailed && last.code != kNodeDown) {
     const bool has_surplus = operation.purpose == Purpose::kCheckUpload && last.merge.missing > 0;
@@ -75,6 +76,7 @@ StepMemory StepMemory::After(model::TaskStep from, model::TaskStep to) && {
                   .has_uploaded_again =
                       has_uploaded_again || (from == TaskStep::kCatchUp && to == TaskStep::kClear)};
   next.disks_as_of = disks_as_of;
+  next.has_sent_files = has_sent_files && (to == TaskStep::kCopy || to == TaskStep::kDiscard);
   // kDelete replays the operations of kRetire, and reuses its proof.
   if (to == TaskStep::kDelete) next.seen = std::move(seen);
   return next;
@@ -219,7 +221,7 @@ void StepReplay::GiveUpWithoutSource() {
 void StepReplay::GiveUp(TaskResult result, const std::string& why) {
   if (IsUndoing()) {
     const std::string cause = task_.detail.empty() ? why : task_.detail;
-    return Finish(task_.result, cause + "; " + Address(task_.destination) + " may keep files");
+    return LeaveCopy(cause + "; " + Address(task_.destination) + " may keep files");
   }
   const bool has_disowned = task_.kind == TaskKind::kMove || task_.kind == TaskKind::kDrop;
   // kFilesKept counts as success, so it is not used if the deletion was the task's only purpose.

@@ -49,6 +49,8 @@ class StepReplay {
   void Clear();
   void Copy();
   [[nodiscard]] bool DropEarlierAttempt();
+  /// How many values of the destination's copy a donor lacks. 0 if any donor has them all.
+  [[nodiscard]] std::optional<std::uint64_t> CountSurplus();
   [[nodiscard]] bool Fits(std::uint64_t node_bytes);
   void UploadFromBestDonor();
   /// Gives a DROP, which also makes copies vanish, time to reach the metadata.
@@ -99,6 +101,10 @@ class StepReplay {
   void Retire();
   void Erase();
   void Discard();
+  /// At kDiscard: whether the destination's copy may be older than this task.
+  [[nodiscard]] bool MayBeEarlierCopy() const;
+  /// Ends a task that is being undone, and leaves the destination's copy to the sweep.
+  void LeaveCopy(std::string detail);
   void Withdraw();
   /// Shows that the owners have every value of the copy on `node`, whose version it stores. With
   /// kCompare it writes nothing, and refuses a copy that has more.

@@ -161,7 +161,9 @@ Duration StoredShard::FlushTime() const {
 
 Result<std::string> StoredShard::Backup(std::int64_t since) {
   if (const Status flushed = Flush(); !flushed) return tl::unexpected(flushed.error());
-  if (directories_.contains(std::to_string(++backups_) + ".tmp")) {
+  const std::string temporary = std::to_string(++backups_) + ".tmp";
+  if (directories_.contains(temporary) ||
+      std::ranges::binary_search(NamesIn(files_, directory_, FileKind::kDirectory), temporary)) {
     return Fail(ErrorCode::kExists, "the directory for the backup exists");
   }
   // By name, so that a tombstone file precedes its TSM file.
