@@ -67,7 +67,10 @@ class MaintenanceStep {
                   request_.address + " is not in maintenance: its mark has expired or was removed");
     }
     if (request_.is_dry_run || !outcome_.obstacles.empty()) return {};
-    if (is_confirming && !request_.is_server) RenewMarker();
+    if (is_confirming && !request_.is_server) {
+      RenewMarker();
+      WarnOfFullDisk();
+    }
     return is_confirming ? MoveLeadership() : Mark();
   }
 
@@ -82,6 +85,17 @@ class MaintenanceStep {
                                 ", so a rollback to a snapshot from its present run would go "
                                 "unnoticed: " +
                                 renewed.error().message);
+  }
+
+  /// This is no obstacle: the node needs the restart, and does not show whether it has space again.
+  void WarnOfFullDisk() {
+    using enum fitness::Condition;
+    const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
+    if (!judge.OfNode(request_.node).HasAny({kWritesFailing, kFull})) return;
+    outcome_.warnings.push_back(
+        "if the disk of " + request_.address +
+        " is full, free space before you start it again; otherwise its "
+        "shards can fail to open, and queries on other nodes miss their points");
   }
 
   Status End() {

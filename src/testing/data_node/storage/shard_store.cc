@@ -24,11 +24,15 @@ void ShardStore::Open() {
   const auto folders = [&](const std::string& path) {
     return NamesIn(files_, settings_.data_directory + path, FileKind::kDirectory);
   };
+  // With inmem, a shard writes its list of fields when it opens.
+  const bool lacks_space =
+      !settings_.has_persistent_index && IsFile(files_, JoinPath(settings_.data_directory, "full"));
   for (const std::string& database : folders("")) {
     for (const std::string& policy : folders("/" + database)) {
       for (const std::string& id : folders(JoinPath("/" + database, policy))) {
         const ShardPlace place{ShardId(ParseUnsigned(id).value_or(0)), database, policy};
         const bool is_shard = IsFile(files_, JoinPath(DirectoryOf(place), StoredShard::kLogFile));
+        if (is_shard && lacks_space) unopened_.insert(place.id);
         if (is_shard && !IsDamaged(place)) Load(place);
       }
     }
@@ -48,7 +52,8 @@ std::string ShardStore::DirectoryOf(const ShardPlace& place) const {
 }
 
 bool ShardStore::IsDamaged(const ShardPlace& place) const {
-  return IsFile(files_, JoinPath(DirectoryOf(place), "index/0/MANIFEST"));
+  return unopened_.contains(place.id) ||
+         IsFile(files_, JoinPath(DirectoryOf(place), "index/0/MANIFEST"));
 }
 
 void ShardStore::Load(const ShardPlace& place) {

@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -79,7 +80,8 @@ class ShardStore {
   std::map<ShardId, StoredShard> shards_;
   std::map<ShardId, Instant> uploads_;  ///< When each began.
   bool is_locked_ = false;
-  ShardId overflowed_;  ///< The remains of its upload fill the disk.
+  ShardId overflowed_;          ///< The remains of its upload fill the disk.
+  std::set<ShardId> unopened_;  ///< The disk was full when the node started.
   std::vector<std::pair<std::function<bool()>, Task>> waiting_;
 };
 

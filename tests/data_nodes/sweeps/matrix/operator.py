@@ -5,6 +5,7 @@ import re
 import time
 from typing import Any
 
+import disk_kit
 from job_kit import Node
 
 from matrix import oracle
@@ -18,6 +19,8 @@ _JOBS = ("heal", "rebalance", "drain", "entropy repair", "strays")
 def reboot(world: World, node: Node, wait: int) -> bool:
     """Stops and starts a node that `maintenance start` has cleared. Returns whether `maintenance end` succeeded."""
     world.stop(node)
+    if any("free space before you start it" in line for line in world.lines):
+        disk_kit.free(node)
     # The points of an owner that has to catch up arrive by themselves, so they get the usual time.
     oracle.require(world, "points", oracle.unreadable(world, f"while {node.tcp} is stopped"))
     world.start(node)
