@@ -14,6 +14,14 @@
 namespace almanac::ctl {
 namespace {
 
+const char* ClearedBy(const boost::json::object& copy) {
+  const boost::json::value* is_stray = copy.if_contains("stray");
+  if (is_stray != nullptr && *is_stray == false) return "the sweep";
+  if (http::JsonText(copy, "database").empty()) return "strays delete";
+  return http::JsonText(copy, "origin") == "surplus" ? "the sweep, if the owners have its values"
+                                                     : "strays merge, or strays delete";
+}
+
 constexpr std::chrono::minutes kStrayJobPatience{10};
 constexpr std::size_t kLeftCopiesNamed = 20;
 constexpr std::size_t kLeftCopiesPerCommand = 200;
@@ -27,14 +35,11 @@ CommandResult ListStrays(JobClient& client) {
   std::vector<TableRow> rows = {{"Node", "Shard", "Database", "Size", "Origin", "Cleared by"}};
   for (const boost::json::object& copy : http::JsonObjects(*reply, "copies")) {
     const std::string database = http::JsonText(copy, "database");
-    const boost::json::value* is_stray = copy.if_contains("stray");
     rows.push_back({http::JsonText(copy, "node"), NumberText(copy, "shard"),
                     database.empty() ? "(not in the metadata)"
                                      : database + "." + http::JsonText(copy, "policy"),
                     FormatBytes(http::JsonNumber(copy, "bytes")), http::JsonText(copy, "origin"),
-                    is_stray != nullptr && *is_stray == false ? "the sweep"
-                    : database.empty()                        ? "strays delete"
-                                                              : "strays merge, or strays delete"});
+                    ClearedBy(copy)});
   }
   if (rows.size() == 1) {
     invocation.out() << "No stray copies\n";

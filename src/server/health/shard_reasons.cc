@@ -130,6 +130,14 @@ HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node
                       "points included; delete the others",
                       {"influxd-ctl strays"}};
   AddStrayCommands(node, &reason);
+  if (std::ranges::any_of(node.unowned, [](const UnownedCopy& copy) {
+        return copy.origin == model::CopyOrigin::kSurplus;
+      })) {
+    reason.advice =
+        "wait for the next sweep, which deletes a surplus copy if the owners have all its values; "
+        "then " +
+        reason.advice;
+  }
   const std::string repeats =
       report.cluster ? WarnOfRepeatingIds(*report.cluster, node.unowned) : "";
   if (!repeats.empty()) reason.advice = repeats;

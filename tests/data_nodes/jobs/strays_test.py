@@ -85,6 +85,7 @@ class Strays(job_kit.JobCase):
         node.flush_shard(1)
         folder, hidden = Path(node.data_dir, DATABASE, "rp/1"), Path(node.root, "hidden")
         disk_kit.restart(node, lambda: folder.rename(hidden))
+        bystander = self.add()
         self.cluster.let_the_leader_see()
         # The owner cannot stream the shard while these names are taken, so the move sends no file.
         obstacles = [Path(owner.data_dir, DATABASE, f"rp/1/{number}.tmp") for number in range(1, 500)]
@@ -98,8 +99,13 @@ class Strays(job_kit.JobCase):
         hidden.rename(folder)
         for obstacle in obstacles:
             obstacle.rmdir()
+        bystander.kill()  # The sweep compares no copy while a node is down.
+        self.cluster.wait_down(node, bystander)
         node.start()
         self.cluster.let_the_leader_see()
+        self.assertRegex(self.cluster.ctl("strays").stdout, "surplus +the sweep, if")
+        self.assertIn("wait for the next sweep", " ".join(self.cluster.ctl("status").stdout.split()))
+        bystander.start()
         self.assertIn("strays merge", self.assert_ends(move + 1, "refused", 90))  # The sweep.
         self.assertEqual((numbers_on(owner), numbers_on(node)), (list(range(1000)), list(range(900, 1100))))
 
