@@ -85,7 +85,8 @@ void StepReplay::Discard() {
     const ShardObservation* listed = List(node);
     if (listed == nullptr) return;
     if (listed->code == Code::kUnlisted) return LeaveCopy(task_.detail);
-    if (MayBeEarlierCopy()) {
+    // An interrupted upload leaves an empty copy. To compare it would read the whole source.
+    if (MayBeEarlierCopy() && listed->copy_bytes > datanode::kBytesWithoutAPointMax) {
       const std::optional<std::uint64_t> surplus = CountSurplus();
       if (!surplus) return;
       if (*surplus > 0) {
