@@ -89,7 +89,9 @@ class SlowNode : public ::testing::Test, public Dialer {
     }
     if (request[0] != dn::kHeaderByte) return latency_;
     if (type == dn::RecordType::kListShards) {
-      *response = dn::EncodeAnswer(dn::ListShardsAnswer{R"({"7":{}})", std::nullopt});
+      const char* listing =
+          is_disabled_ ? R"({"7":{"last-modified":"0001-01-01T00:00:00Z"}})" : R"({"7":{}})";
+      *response = dn::EncodeAnswer(dn::ListShardsAnswer{listing, std::nullopt});
     }
     if (type == dn::RecordType::kMeasurementNames) *response = dn::EncodeAnswer(type, {});
     if (type == dn::RecordType::kWriteShard) {
@@ -154,6 +156,7 @@ class SlowNode : public ::testing::Test, public Dialer {
   bool has_copy_ = true;
   bool is_paused_ = false;
   bool is_locked_ = false;
+  bool is_disabled_ = false;
   Duration latency_{};
   Duration flush_time_{};
   Duration piece_time_ = seconds(1);
@@ -194,6 +197,20 @@ TEST_F(SlowNode, AnUploadIsCutSoonAfterItStallsTheWrites) {
   latency_ = seconds(3);
   piece_time_ = seconds(10);
   EXPECT_THAT(Upload().error().message, HasSubstr("stopped accepting writes"));
+}
+
+TEST_F(SlowNode, ACutUploadReturnsOnceItsCopyCanBeRemoved) {
+  queue_.After(seconds(2), [this] { is_locked_ = is_disabled_ = true; });
+  queue_.After(seconds(15), [this] { is_disabled_ = false; });
+  EXPECT_EQ(Upload().error().code, ErrorCode::kExhausted);
+  EXPECT_FALSE(is_disabled_);
+  EXPECT_LT(queue_.elapsed(), seconds(17));
+}
+
+TEST_F(SlowNode, ACutUploadReturnsEvenIfItsCopyStaysDisabled) {
+  is_locked_ = is_disabled_ = true;
+  EXPECT_EQ(Upload().error().code, ErrorCode::kExhausted);
+  EXPECT_LT(queue_.elapsed(), kSilenceMax + seconds(6));
 }
 
 TEST_F(SlowNode, AnUploadToAFrozenNodeEnds) {

@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/os/await.h"
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
 #include "datanode/backup_response.h"
@@ -196,6 +197,20 @@ tl::unexpected<Error> NotTakenIn(const std::string& address, const ShardPath& sh
                   std::to_string(shard.id.value()) + "; its log has the cause");
 }
 
+/// Call this after closing an unfinished upload. The node keeps the copy disabled until it has read
+/// the rest. A removal meanwhile would fail, and leave the copy's files open but unlisted.
+void AwaitEnabled(const Client& client, const std::string& address, ShardId shard) {
+  constexpr std::string_view kTimeOfDisabledCopy = "0001-01-01T00:00:00Z";
+  constexpr std::chrono::milliseconds kBetweenListings{500};
+  const Clock& clock = client.clock();
+  const auto ends_wait = [&] {
+    const auto listed = client.ListShards(address, kSilenceMax);
+    return !listed || !listed->contains(shard) ||
+           listed->at(shard).last_modified != kTimeOfDisabledCopy;
+  };
+  static_cast<void>(PollUntil(clock, clock.Now() + kSilenceMax, kBetweenListings, ends_wait));
+}
+
 /// Returns the files once the node has closed the connection, which it does after a failure too.
 Result<FileTally> Transfer(const Client& client, const std::string& address, const ShardPath& shard,
                            const std::function<Status(UploadWriter&)>& send,
@@ -206,7 +221,7 @@ Result<FileTally> Transfer(const Client& client, const std::string& address, con
   const std::stop_callback on_stop(client.stop(), request_end);
   const std::stop_callback on_cut(cut.get_token(), request_end);
 
-  const auto connection =
+  auto connection =
       client.With(end.get_token()).Send(address, UploadRequest(shard.id) + Markers(shard));
   if (!connection) return tl::unexpected(connection.error());
   TarUpload upload(**connection, shard, end.get_token());
@@ -219,8 +234,13 @@ Result<FileTally> Transfer(const Client& client, const std::string& address, con
   } catch (const std::system_error& error) {
     return Fail(ErrorCode::kUnavailable, std::string("cannot start a thread: ") + error.what());
   }
+  const auto abandon = [&] {
+    connection->reset();
+    if (!client.stop().stop_requested()) AwaitEnabled(client, address, shard.id);
+  };
   if (cut.stop_requested() && !client.stop().stop_requested()) {
     const bool is_silent = cause == CutCause::kSilence;
+    if (!is_silent) abandon();
     return Fail(is_silent ? ErrorCode::kTimeout : ErrorCode::kExhausted,
                 "the upload of shard " + std::to_string(shard.id.value()) +
                     " was cut, because data node " + address +
@@ -230,7 +250,10 @@ Result<FileTally> Transfer(const Client& client, const std::string& address, con
       client.AreWritesStalled(address, guard.stall_max).has_value()) {
     return NotTakenIn(address, shard);
   }
-  if (!sent) return tl::unexpected(sent.error());
+  if (!sent) {
+    if (!upload.was_closed_by_node()) abandon();
+    return tl::unexpected(sent.error());
+  }
   std::array<char, 1> unused{};
   const std::chrono::seconds patience = upload.IndexingPatience();
   const auto closed = client.AwaitResponse(address, **connection, unused, patience, kPauseMax);
@@ -289,7 +312,10 @@ bool RefusesBytes(const Client& client, const std::string& address, const ShardP
 bool CannotStoreFiles(const Client& client, const std::string& address, const ShardPath& shard) {
   const Status created = client.CreateShard(address, shard);
   if (!created) return created.error().code == ErrorCode::kPrecondition;
-  if (!RefusesBytes(client, address, shard)) return false;
+  if (!RefusesBytes(client, address, shard)) {
+    AwaitEnabled(client, address, shard.id);
+    return false;
+  }
   // A node also closes the connection if it stops, or if the shard is dropped or not open.
   const auto listed = client.ListShards(address, kSilenceMax);
   return listed && listed->contains(shard.id) && listed->at(shard.id).error.empty();

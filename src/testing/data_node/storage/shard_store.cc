@@ -162,7 +162,12 @@ Status ShardStore::EndUpload(ShardId id, std::string_view tar) {
 
 void ShardStore::Remove(ShardId id, Done done) {
   if (!shards_.contains(id)) return done(Fail(ErrorCode::kNotFound, "shard not found"));
-  WhenChangeable(id, [this, id, done = std::move(done)] { RemoveNow(id, done); });
+  const bool is_disabled = uploads_.contains(id);
+  WhenChangeable(id, [this, id, is_disabled, done = std::move(done)] {
+    if (!is_disabled) return RemoveNow(id, done);
+    shards_.erase(id);  // Its files stay.
+    done(Fail(ErrorCode::kPrecondition, "shard is disabled"));
+  });
 }
 
 void ShardStore::RemoveNow(ShardId id, const Done& done) {
