@@ -137,6 +137,9 @@ class Survey:
         pc.wait_for("the server has listed every data node", are_listed, 30, 0.2)
 
     def read(self):
+        if self.release not in (released.FIRST, released.LEVEL_4, released.LEVEL_5):
+            pc.wait_for("the leader's first round of verification has ended",
+                        lambda: "verification_backlog" in self.server.get_json("/cluster-status?refresh=false"), 60, 1)
         if self.has_jobs:
             column = self.server.get_json("/shard-map?database=db&policy=rp")["columns"][0]
             self.names.update(first=column["first"], owner=min(column["cells"]))
