@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/go/go_time.h"
 #include "base/os/await.h"
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
@@ -200,13 +201,14 @@ tl::unexpected<Error> NotTakenIn(const std::string& address, const ShardPath& sh
 /// Call this after closing an unfinished upload. The node keeps the copy disabled until it has read
 /// the rest. A removal meanwhile would fail, and leave the copy's files open but unlisted.
 void AwaitEnabled(const Client& client, const std::string& address, ShardId shard) {
-  constexpr std::string_view kTimeOfDisabledCopy = "0001-01-01T00:00:00Z";
   constexpr std::chrono::milliseconds kBetweenListings{500};
   const Clock& clock = client.clock();
   const auto ends_wait = [&] {
     const auto listed = client.ListShards(address, kSilenceMax);
-    return !listed || !listed->contains(shard) ||
-           listed->at(shard).last_modified != kTimeOfDisabledCopy;
+    if (!listed || !listed->contains(shard)) return true;
+    // The node lists a disabled copy with the time that is not set.
+    const auto modified = ParseGoTime(listed->at(shard).last_modified);
+    return !modified || modified->has_value();
   };
   static_cast<void>(PollUntil(clock, clock.Now() + kSilenceMax, kBetweenListings, ends_wait));
 }
