@@ -134,8 +134,8 @@ HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node
         return copy.origin == model::CopyOrigin::kSurplus;
       })) {
     reason.advice =
-        "wait for the next sweep, which deletes a surplus copy if the owners have all its values; "
-        "then " +
+        "wait for the next sweep with all data nodes up, which deletes a surplus copy if the "
+        "owners have all its values; then " +
         reason.advice;
   }
   const std::string repeats =
