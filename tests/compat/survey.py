@@ -6,7 +6,6 @@ import json
 import socket
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 from compat_kit import HERE, harness, identity_in, pc, released, run, wait_ready
@@ -243,8 +242,7 @@ class Survey:
         self.cluster.create_database("lost", 1)
         self.cluster.data[0].write("lost", job_kit.lines(range(100)))
         shard, (owner,) = next(item for item in self.cluster.shards("lost").items() if item[0] in item[1][0].shards())
-        self.server.get_json("/cluster-status?refresh=true", timeout=30)
-        time.sleep(4)   # The leader notes the shard as written, which no response shows.
+        self.cluster.wait_shard_noted(shard)
         owner.wipe_shard(shard)
         pc.wait_for("the leader finds the loss",
                     lambda: "shards-lost" in self.cluster.ctl("status", "-o", "json").stdout, 60, 1)

@@ -7,6 +7,7 @@ tests/cluster/harness.py.
 """
 import argparse
 import os
+import subprocess
 import sys
 import time
 from collections.abc import Mapping
@@ -21,6 +22,7 @@ import gated_node  # noqa: E402
 import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
 import shard_load  # noqa: E402
+import shard_rpc  # noqa: E402
 
 SKIPPED = 77
 DAY = 86400 * 10**9
@@ -118,6 +120,19 @@ class Cluster(harness.Cluster):
         pc.wait_for("the leader marks the disks", are_marked, 60, 0.3)
         time.sleep(2)
         are_marked()
+
+    def wait_shard_noted(self, shard: int) -> None:
+        """Waits until the leader has noted a shard after its only write. No response shows that in any release,
+        so this searches the Raft log for the note's field `modified_at`."""
+        times = [listed[shard]["last-modified"] for node in self.data if shard in (listed := node.shards())]
+        fields = [shard_rpc.encode((4, int(subprocess.check_output(["date", "-d", at, "+%s%N"])))) for at in times]
+
+        def is_logged() -> bool:
+            leader = self.leader()
+            leader.get_json("/cluster-status?refresh=true", timeout=30)
+            log = b"".join(path.read_bytes() for path in Path(leader.dir, "raft/log").glob("*.seg"))
+            return any(field in log for field in fields)
+        pc.wait_for("the leader notes the shard", is_logged, 60, 0.5)
 
     def wait_files_recorded(self, node: data_node.DataNode, shard: int) -> None:
         """Waits until the leader has recorded that the copy has files. A dry run makes it read the statistics."""

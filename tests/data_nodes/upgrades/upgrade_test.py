@@ -363,8 +363,7 @@ class LostShards(UpgradeCase):
         """The disk has no marker yet, so only the older leader's note says that the shard had points."""
         source, _ = self.begin_with(released.LEVEL_6, 1)
         (server,) = self.cluster.nodes
-        server.get_json("/cluster-status?refresh=true", timeout=30)
-        time.sleep(4)   # The leader notes the shard as written, which no response shows.
+        self.cluster.wait_shard_noted(1)
         server.kill()
         source.kill()
         source.wipe()
