@@ -15,10 +15,9 @@ from status_kit import codes, status, wait_status
 
 class LostShards(job_kit.JobCase):
     def begin_noted(self, keys=None):
-        """The leader has listed the shard, and has had time to note it."""
         (node,) = self.begin(1, keys)
         self.assertEqual(status(self.cluster)["verdict"], "ok")
-        time.sleep(4)
+        self.cluster.wait_shard_noted(1)
         return node
 
     def restart_all(self, node, while_down=lambda: None):
@@ -58,6 +57,18 @@ class LostShards(job_kit.JobCase):
         self.wait_ok()
         self.assertEqual(node.count(DATABASE), 2000)
         self.assertRegex(self.cluster.must("events"), r"(?s)shard\.lost.*shard\.give-up|shard\.give-up.*shard\.lost")
+
+    def test_a_loss_right_after_the_first_listing_is_recorded(self):
+        node = self.begin_noted()
+        self.cluster.create_database("brief", 1, shard_duration="5200w")
+        node.write("brief", lines(range(100)))
+        status(self.cluster)
+        node.wipe_shard(2)
+        self.assertIn("influxd-ctl give-up-shards 2", self.wait_lost()["commands"])
+        node.write("brief", lines(range(100, 3000)))
+        wait_status(self.cluster, "it is listed", lambda found: codes(found) == {"shards-lost"})
+        self.cluster.must("give-up-shards", "2")
+        self.wait_ok()
 
     def test_a_loss_ends_when_the_files_return(self):
         node = self.begin_noted()
@@ -122,7 +133,7 @@ class LostShards(job_kit.JobCase):
     def begin_replicated(self):
         nodes = self.begin(2, {"move-grace": "1s"})
         self.assertEqual(status(self.cluster)["verdict"], "ok")
-        time.sleep(4)
+        self.cluster.wait_shard_noted(1)
         return nodes
 
     def test_a_loss_ends_when_a_removed_node_is_added_again_with_the_points(self):

@@ -14,6 +14,7 @@
 #include "datanode/marker.h"
 #include "model/apply/apply.h"
 #include "server/census/copy_review.h"
+#include "server/census/lost_shards.h"
 #include "server/fitness/readiness.h"
 #include "server/fitness/standing.h"
 #include "server/shards/verify/shard_ledger.h"
@@ -147,6 +148,25 @@ TEST_F(DoubtsTest, TheLeaderActsBeforeOneEntryChangesTheBaselineAndOpensTheDoubt
   RestartServer();
   Round();
   EXPECT_EQ(Judged(kA), "incomplete: points-lost");
+}
+
+TEST_F(DoubtsTest, AShardThatVanishesBetweenItsFirstListingAndItsNoteIsLost) {
+  for (const bool has_held : {false, true}) {
+    Begin(model::kSupportedLevel, {});
+    if (has_held) copies_ = {{kA, kNewlyWritten}, {kB, kNewlyWritten}};
+    Observe();
+    copies_ = {{kA, std::nullopt}, {kB, std::nullopt}};
+    ShardLedger ledger;
+    // The listings here come without a start time, for which the ledger waits a few seconds.
+    for (int minute = 0; minute < 3; ++minute) {
+      Observe();
+      const Instant now = Instant() + std::chrono::minutes(minute);
+      const LedgerChanges changes = ledger.Review(*cluster_, report_, now);
+      for (const model::Command& command : changes.commands) Commit(command);
+    }
+    EXPECT_EQ(LostShards(*cluster_).size(), has_held ? 1U : 0U);
+    EXPECT_EQ(Round(), 0U);
+  }
 }
 
 TEST_F(DoubtsTest, AFirstListingFindsOnlyACopyThatHasHeldPoints) {

@@ -136,6 +136,16 @@ model::ShardNote UpdatedShardNote(model::ShardNote note, const OwnersView& seen,
   return note;
 }
 
+/// The first note of a shard that no owner lists. A copy may have held points and vanished between
+/// two reviews. Its size is then unknown, so the note takes the least size that implies a point.
+model::ShardNote FirstNoteOfUnlisted(const model::Cluster& cluster, const CensusReport& report,
+                                     const model::Shard& shard) {
+  const bool had_points = std::ranges::any_of(shard.owners.list(), [&](const auto& owner) {
+    return HasGoneUnlisted(StateOfCopy(report, cluster, shard.id, owner.node_id));
+  });
+  return {.shard = shard.id, .bytes = had_points ? datanode::kBytesWithoutAPointMax + 1 : 0};
+}
+
 /// The shards that a node holds without owning them. Adoption or a merge can rescue those.
 std::set<ShardId> ShardsWithUnownedCopies(const CensusReport& report) {
   std::set<ShardId> shards;
@@ -245,6 +255,9 @@ LedgerChanges ShardLedger::Review(const model::Cluster& cluster, const CensusRep
   model::NoteShards shards;
   const auto review = [&](const model::Shard& shard, const model::ShardNote& note) {
     const OwnersView seen = ViewOfOwners(judge, shard, note);
+    if (!seen.is_listed && note == model::ShardNote{shard.id}) {
+      return FirstNoteOfUnlisted(cluster, report, shard);
+    }
     // An unowned copy prevents a loss, but ends one only when it is adopted: it may hold nothing
     // but later points.
     if (spare.contains(shard.id) && !seen.is_listed && !seen.is_displaced) {
