@@ -19,6 +19,8 @@ LEVEL_8 = "fdfbe36"
 LEVEL_9 = "270517e"
 #: Version 0.7.0.
 LEVEL_10 = "dbe0ba2"
+#: Version 0.8.0.
+LEVEL_11 = "3b91302"
 
 
 def prefix(commit: str) -> Path:
