@@ -8,6 +8,8 @@ import re
 from collections.abc import Collection, Sequence
 from pathlib import Path
 
+from release_samples import WHOLE
+
 PASSED, SKIPPED, FAILED, NOT_RUN = "passed", "SKIPPED", "FAILED", "NOT RUN"
 LINT_SLICES = 4
 PRESETS = ("release", "asan", "tsan")
@@ -44,6 +46,9 @@ _SUBJECTS = {
 }
 #: A test belongs to the first part of its build that matches. The last part of each build takes the rest.
 PARTS = [
+    Part("whole-seeds", "release", r"\w+_seeds", label=WHOLE, is_for_release=False),
+    Part("whole-matrices", "release", r"\w+_matrix", label=WHOLE, is_for_release=False),
+    Part("every-release", "release", label=WHOLE, is_for_release=False),
     Part("seeds", "release", "(absence|cluster|job|raft)_seeds"),
     Part("sources", "release", label="tidy"),
     Part("fake-repeats", "release", label=REPEATED, is_for_release=False),
@@ -58,7 +63,6 @@ PARTS = [
     Part("chart-other", "release", "chart_|plain_manifests"),
     Part("hosts", "release", "production|rebuild|gateway_hosts"),
     Part("refusal", "release", "refusal_(cuts|faults)"),
-    Part("ansible-takeover", "release", "ansible_takeover"),
     Part("ansible-used-hosts", "release", "ansible_used_hosts"),
     Part("first-week", "release", "first_week|client_only"),
     Part("ansible", "release", "ansible|collection"),
@@ -69,7 +73,8 @@ PARTS = [
     Part("tsan-processes", "tsan", "fake_nodes_|gateway_"),
     Part("tsan", "tsan"),
     Part("static", command=': "${ALMANAC_DATA_NODE:?}" "${ALMANAC_PACKAGES:?}" && ./dev setup test-all && '
-                           "./dev build release && scripts/build_released && ./dev release && tests/static/run"),
+                           "./dev build release && scripts/build_released $DEV_RELEASES && "
+                           "./dev release && tests/static/run"),
     Part("includes", command="./dev setup lint && scripts/lint_includes", is_for_release=False),
     *(Part(f"lint-{number}", command=f"ALMANAC_LINT_SLICE={number}/{LINT_SLICES} ./dev lint --analyzer",
            is_for_release=False) for number in range(1, LINT_SLICES + 1)),

@@ -9,7 +9,7 @@ import re
 import runpy
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Any
 
 import full_run
@@ -53,6 +53,10 @@ def _registered(checkout: Checkout, preset: str) -> list[dict[str, Any]]:
     return list(json.loads(done.stdout.replace(f"{checkout.root}/", "")))
 
 
+def _name(preset: str, test: dict[str, Any]) -> str:
+    return str(test["name"]) if preset == "release" else f"{preset}.{test['name']}"
+
+
 def _of_build(checkout: Checkout, preset: str, registered: list[dict[str, Any]]) -> Iterator[Test]:
     commands, variables = {" ".join(test["command"]) for test in registered}, environment("")
     for test in registered:
@@ -62,9 +66,13 @@ def _of_build(checkout: Checkout, preset: str, registered: list[dict[str, Any]])
             sources = [checkout.text(path) for path in inputs if path.endswith("_test.py")]
             if not any(map(has_steps_only_for_fakes, sources)):
                 labels.add(full_run.REPEATED)
-        yield Test(test["name"] if preset == "release" else f"{preset}.{test['name']}",
-                   full_run.part_of(preset, test["name"], labels), inputs,
+        yield Test(_name(preset, test), full_run.part_of(preset, test["name"], labels), inputs,
                    checkout.key(json.dumps(test, sort_keys=True), inputs, variables))
+
+
+def named(checkout: Checkout, preset: str, names: Collection[str]) -> Iterator[Test]:
+    """Only these tests of one build, which is much quicker than listing all."""
+    return _of_build(checkout, preset, [test for test in _registered(checkout, preset) if _name(preset, test) in names])
 
 
 def tests(checkout: Checkout) -> Iterator[Test]:

@@ -1,6 +1,8 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """The earlier releases, by commit, and where scripts/build_released puts their builds."""
+import os
+import unittest
 from pathlib import Path
 
 #: Version 0.1.0, at feature level 0.
@@ -22,9 +24,16 @@ LEVEL_10 = "dbe0ba2"
 #: Version 0.8.0.
 LEVEL_11 = "3b91302"
 
+ALL = (FIRST, LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9, LEVEL_10, LEVEL_11)
+LAST = ALL[-1]
+#: The release check builds and runs only these.
+SAMPLE = f"{FIRST} {LAST}"
+
 
 def prefix(commit: str) -> Path:
-    """The directory with the release's bin, include and lib."""
+    """The directory with the release's bin, include and lib. Skips the test case if ALMANAC_RELEASES omits it."""
+    if commit not in os.environ.get("ALMANAC_RELEASES", commit).split():
+        raise unittest.SkipTest(f"ALMANAC_RELEASES omits {commit}")
     path = Path(__file__).resolve().parents[2] / "build" / "released" / commit
     if not (path / "bin").is_dir():
         raise FileNotFoundError(f"{path}/bin is missing; run scripts/build_released")

@@ -97,6 +97,9 @@ class Checkout:
     def has_changed(self, inputs: Iterable[str]) -> bool:
         return any(self._stamp(path) != self._stamps[path] for path in self._common.union(inputs))
 
+    def has_changed_since(self, inputs: Iterable[str], nanoseconds: int) -> bool:
+        return any(self._stamps[path] >= nanoseconds for path in self._common.union(inputs))
+
     @functools.cache
     def text(self, path: str) -> str:
         return (self.root / path).read_text("utf-8", "replace") if (self.root / path).is_file() else ""

@@ -58,6 +58,10 @@ bool ParseFlag(std::string_view flag, std::string_view value, Options* options) 
     options->last = options->first + count - 1;
     return count > 0;
   }
+  if (flag == "--from") {  // The default run, without its earlier seeds.
+    options->first = Number(value).value_or(0);
+    return options->first > 0 && options->first <= options->last;
+  }
   options->is_ci = false;
   if (flag == "--minutes") {
     const auto minutes = Number(value);
@@ -190,9 +194,10 @@ int RunAll(const SeedsProgram& program, const Options& options) {
 int SeedsMain(const SeedsProgram& program, const std::vector<std::string_view>& arguments) {
   const std::optional<Options> options = Parse(program, arguments);
   if (!options) {
-    std::fprintf(stderr,
-                 "usage: %s [--seed N | --seeds A..B | --first N] [--minutes N] [--print]\n",
-                 program.name.c_str());
+    std::fprintf(
+        stderr,
+        "usage: %s [--seed N | --seeds A..B | [--from A] --first N] [--minutes N] [--print]\n",
+        program.name.c_str());
     return 2;
   }
   log::Configure({.level = options->is_printing ? log::Level::kInfo : log::Level::kError});

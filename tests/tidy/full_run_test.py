@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from pathlib import Path
 from unittest import mock
@@ -16,6 +17,7 @@ sys.path.insert(0, str(ROOT / "scripts" / "lib"))
 
 import full_run  # noqa: E402
 import full_tests  # noqa: E402
+import release_samples  # noqa: E402
 from result_keys import Checkout  # noqa: E402
 
 BUILD = f"{full_tests.CONFIGURED}/release"
@@ -116,6 +118,14 @@ class Selection(Repository):
             self.write("tests/jobs/moves_test.py", source)
             self.assertEqual(self.listed()[FAKE].part.is_for_release, is_kept, source)
 
+    def test_a_sample_replaces_its_test_only_in_the_release(self):
+        for name in ("absence_seeds_test", "fake_nodes_matrix_2_test", "compat_outputs_test"):
+            test = {"name": name, "command": ["run"], "properties": {"LABELS": ["long"]}}
+            whole, sample = release_samples.with_sample(test, "0.9.0")
+            self.assertEqual((whole["command"], whole["properties"].get("ENVIRONMENT")), (["run"], None))
+            self.assertEqual([full_run.part_of("release", each["name"], each["properties"]["LABELS"]).is_for_release
+                              for each in (whole, sample)], [False, True])
+
     def test_a_new_test_belongs_to_the_release(self):
         for preset in full_run.PRESETS:
             for name in ("new_test", "fake_nodes_new_test"):
@@ -153,6 +163,14 @@ class Runs(Repository):
         self.assertEqual(self.run_all("lint-2", "static"), (1, set()))
         self.assertRegex(self.output, "(?s)static +FAILED.*lint-2 +SKIPPED")
         self.assertEqual(self.run_all("typo"), (2, set()))
+
+    def test_a_single_run_counts_unless_an_input_has_changed_since_it_began(self):
+        self.write("build/log", "".join(f"1/3 Test #1: {name} ...{verdict}  1.00 sec\n" for name, verdict in (
+            (SEEDS, " Passed"), (IMAGE, " Passed"), (REAL, "***Failed"))))
+        for path, seconds in (("build/log", 1), ("docs/format.md", 2)):
+            os.utime(self.root / path, (time.time() + seconds,) * 2)
+        self.assertEqual(self.run_all("--record", *[self.root / "build/log"] * 2), (0, set()))
+        self.assertEqual(self.run_all(), (0, {SEEDS, REAL, "cluster_test"}))
 
     def test_it_continues_after_a_kill(self):
         self.write("build/cluster_test.sh",

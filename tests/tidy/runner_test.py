@@ -23,7 +23,7 @@ PLAN = runpy.run_path(str(ROOT / "scripts/test_plan"))
 #: The test NAME runs NAME.sh. Each build and each test appends its name to the file `events`.
 PROJECT = """
 cmake_minimum_required(VERSION 3.25)
-project(sample NONE)
+project(sample VERSION 1.2.0 LANGUAGES NONE)
 enable_testing()
 foreach(path bin/server tests/unit_test)
   get_filename_component(name ${path} NAME)
@@ -33,7 +33,7 @@ add_test(mission_M09 sh ${CMAKE_BINARY_DIR}/bin/server core)
 add_test(unit_test ${CMAKE_BINARY_DIR}/tests/unit_test unit)
 set_tests_properties(mission_M09 unit_test PROPERTIES
                      WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} TIMEOUT 60 SKIP_RETURN_CODE 77 ENVIRONMENT OWN=kept)
-foreach(name %s)
+foreach(name real_nodes_short_test real_nodes_long_test real_nodes_old_tools_test %s)
   add_test(${name} true)
   set_tests_properties(${name} PROPERTIES LABELS long)
 endforeach()
@@ -58,6 +58,7 @@ class Runs(unittest.TestCase):
             self.write(path, text)
         for path in ("dev", "scripts/test_plan", "scripts/time_test"):
             shutil.copy(ROOT / path, self.root / path)
+        (self.root / "scripts/lib").symlink_to(ROOT / "scripts/lib")
 
     def write(self, path, text):
         (self.root / path).parent.mkdir(exist_ok=True)
@@ -92,6 +93,24 @@ class Runs(unittest.TestCase):
         for pattern, error in (("typo", "no test matches typo"), ("*_M09", "takes a core requirement")):
             self.write("tests/slow_tests.txt", pattern)
             self.assertIn(error, self.finish(self.start(), 1))
+
+    def test_the_short_real_scenarios_run_or_are_named_as_skipped(self):
+        self.assertRegex(self.finish(self.start()), "Skipped: .* real data nodes.*\n.*dev test --real\n100%.*\n$")
+        self.assertIn("needs ALMANAC_DATA_NODE", self.finish(self.start("--real"), 2))
+        os.environ["ALMANAC_DATA_NODE"] = "influxd"
+        self.write("tests/durations.txt",
+                   "60 real_nodes_short_test\n61 real_nodes_long_test\n9 real_nodes_old_tools_test\n9 unit_test\n")
+        output = self.finish(self.start("--real"))
+        self.assertRegex(output, "1/1 Test .* real_nodes_short_test")
+        self.assertNotIn("Skipped", output)
+
+    def test_a_sample_depends_on_the_version_and_has_its_own_time(self):
+        self.finish(self.start("cluster_seeds_test.sample"))
+        self.assertIn("[[--from]] [[601]] [[--first]] [[200]]", self.read("build/test/CTestTestfile.cmake"))
+        self.finish(self.start("cluster_seeds_test"))
+        self.assertNotIn("--first", self.read("build/test/CTestTestfile.cmake"))
+        self.assertEqual(list(PLAN["read_durations"](self.root / "build/durations.txt")),
+                         ["cluster_seeds_test.sample", "cluster_seeds_test"])
 
     def test_a_failed_build_or_an_empty_selection_fails(self):
         self.assertIn("no test matches", self.finish(self.start("typo"), 1))
@@ -130,7 +149,7 @@ class Runs(unittest.TestCase):
         (self.root / "hold").unlink()
         self.finish(first)
         self.finish(second)
-        self.assertEqual(self.read("events").split()[1:], ["core", "--status", "--all", "end", "--release"])
+        self.assertEqual(self.read("events").split()[1:], ["core", "--status", "--all", "end", "--record", "--release"])
 
     def test_a_process_that_is_left_behind_does_not_keep_the_lock(self):
         self.write("scripts/test_all", "#!/bin/sh\nsleep 300 >/dev/null 2>&1 &\necho $!")

@@ -31,6 +31,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--half", type=int, choices=(1, 2), help="only every second cell, starting with this one")
     parser.add_argument("--list", action="store_true", help="print the names of the cells, and run none")
     parser.add_argument("--quick", type=int, metavar="N", help="only N cells of those that wait little")
+    parser.add_argument("--sample", type=int, metavar="N", help="only N cells, which the seed chooses")
     parser.add_argument("--minutes", type=float, help="repeat the cells, and start none after this time")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32),
                         help="decides the order of the cells and their index types")
@@ -43,7 +44,7 @@ def parse_options() -> argparse.Namespace:
 def schedule(names: list[str], options: argparse.Namespace) -> Iterator[tuple[str, str]]:
     generator, began = random.Random(options.seed), time.monotonic()
     for _ in itertools.count() if options.minutes else range(1):
-        for name in generator.sample(names, min(options.quick or len(names), len(names))):
+        for name in generator.sample(names, min(options.quick or options.sample or len(names), len(names))):
             if options.minutes and time.monotonic() > began + 60 * options.minutes:
                 return
             yield name, options.index or generator.choice(INDEXES)
