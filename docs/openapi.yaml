@@ -246,7 +246,7 @@ paths:
   /ping:
     get:
       operationId: ping
-      summary: Is somebody here, and who leads?
+      summary: Checks that the server responds, and names the leader.
       x-right: none
       security: [{}, *credentials, *basic, *query]
       parameters:
@@ -268,7 +268,7 @@ paths:
   /status:
     get:
       operationId: status
-      summary: Who this server is, and who leads.
+      summary: This server's addresses, its peers and the leader.
       x-right: authenticated
       responses:
         "200":
@@ -357,7 +357,7 @@ paths:
   /enlist:
     post:
       operationId: enlist
-      summary: Between servers, while one joins.
+      summary: One step of a join, between servers.
       x-right: internal
       requestBody:
         required: true
@@ -379,7 +379,7 @@ paths:
   /transfer-leader:
     post:
       operationId: transferLeader
-      summary: Another voter leads from now on.
+      summary: Makes the voter `addr`, or the most advanced voter, the leader.
       x-right: admin
       requestBody:
         content:
@@ -498,7 +498,7 @@ paths:
   /readdress:
     post:
       operationId: readdress
-      summary: Between servers, when one listens elsewhere now.
+      summary: Reports a member's new addresses to another server.
       x-right: internal
       requestBody:
         required: true
@@ -764,7 +764,7 @@ paths:
   /update-data:
     post:
       operationId: updateData
-      summary: A data node listens elsewhere now and keeps its id.
+      summary: Moves a data node's id from `oldAddr` to `newAddr`.
       x-right: add-remove-node
       requestBody:
         required: true
@@ -1522,7 +1522,7 @@ paths:
   /metrics:
     get:
       operationId: metrics
-      summary: Numbers for Prometheus.
+      summary: Metrics for Prometheus.
       x-right: authenticated
       responses:
         "200":

@@ -22,7 +22,7 @@ paths:
   /ping:
     get:
       operationId: ping
-      summary: Is somebody here?
+      summary: Checks that the service responds.
       x-right: none
       security: [{}]
       responses:

@@ -12,4 +12,4 @@ theme:
   name: null
   custom_dir: theme
   static_templates: [search.html]
-hooks: [hooks.py]
+hooks: [routes.py, hooks.py]

@@ -70,6 +70,12 @@ class Site(unittest.TestCase):
                     broken.append((path.name, name, anchor))
         self.assertEqual(broken, [])
 
+    def test_the_page_of_the_api_has_every_route(self):
+        page = (self.site / "docs/http_api.html").read_text()
+        self.assertEqual(page.count("<h4"),
+                         sum(path.read_text().count("operationId:") for path in ROOT.glob("docs/openapi*.yaml")))
+        self.assertRegex(page, r"POST /drain</h4>\n.*\n<ul>\n.*Rebalance.*\n(<li>.*\n)*<li><code>node</code>.*required")
+
     def test_a_block_of_code_stays_in_its_numbered_step(self):
         self.browser.driver.get((self.site / "docs/production.html").as_uri())
         self.assertIn("ansible-playbook", self.browser.texts("#steps ~ ol > li:nth-child(3) pre")[0])

@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Runs every command that touches data nodes in every condition of a node. See docs/testing_data_nodes.md."""
+"""Runs every command that touches data nodes in every condition of a node. See docs/simulation.md."""
 import argparse
 import collections
 import fnmatch

@@ -2,5 +2,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every command that touches data nodes, in every condition of a node, judged by one oracle.
 
-docs/testing_data_nodes.md describes it; matrix_test.py runs it.
+docs/simulation.md describes it; matrix_test.py runs it.
 """
