@@ -356,6 +356,10 @@ int32_t eng_compact(Engine* engine, const EngSnapshot* durable, uint64_t to);
 
 void eng_report_unreachable(Engine* engine, uint64_t peer);
 
+/// The peer's process seems to have ended. If this member follows it, the member forgets its leader
+/// and asks for pre-votes early, but not before `delay_ticks`. A wrong report is safe.
+void eng_report_gone(Engine* engine, uint64_t peer, uint32_t delay_ticks);
+
 /// The outcome of sending an is_snapshot message with its snapshot; `ok` is 0 or 1.
 void eng_report_snapshot(Engine* engine, uint64_t peer, int32_t ok);
 

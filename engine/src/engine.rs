@@ -13,6 +13,7 @@ use crate::messages::{self, Verdict};
 use crate::reads::ReadTags;
 use crate::start::{Refusal, Start};
 use crate::storage::Suffix;
+use crate::succession::Succession;
 use bytes::{Bytes, BytesMut};
 use raft::eraftpb::{ConfState, Entry, EntryType, Message, MessageType};
 use raft::{RawNode, SnapshotStatus, StateRole};
@@ -32,6 +33,7 @@ pub struct Engine {
     pub(crate) conf: ConfState,
     /// What `eng_peers` gave last.
     pub(crate) peers: Vec<EngPeer>,
+    pub(crate) succession: Option<Succession>,
     timeouts: Timeouts,
 }
 
@@ -55,6 +57,7 @@ impl Engine {
             last_number: 0,
             conf,
             peers: Vec::new(),
+            succession: None,
             timeouts: Timeouts::new(start.seed, start.window),
         };
         engine.settle_timeout();
@@ -64,6 +67,7 @@ impl Engine {
     /// After every call that can reset the core.
     pub(crate) fn settle_timeout(&mut self) {
         self.timeouts.apply(&mut self.node.raft);
+        self.succession = self.succession.take().filter(|succession| !succession.is_over(&self.node.raft));
     }
 
     pub(crate) fn is_leader(&self) -> bool {
@@ -81,6 +85,28 @@ impl Engine {
     pub fn tick(&mut self) {
         if self.is_leader() || campaign::may_campaign(&self.node.raft, self.guards) {
             self.node.tick();
+            self.settle_timeout();
+        }
+        if let Some(succession) = &mut self.succession {
+            succession.tick();
+            self.campaign_if_due();
+        }
+    }
+
+    /// Does nothing unless this member follows `peer`.
+    pub fn report_gone(&mut self, peer: u64, delay_ticks: u32) {
+        let raft = &mut self.node.raft;
+        // Without pre-votes, a single member's campaign would raise the term.
+        if raft.pre_vote && raft.state == StateRole::Follower && peer != 0 && raft.leader_id == peer {
+            self.succession = Some(Succession::begin(raft, &self.conf.voters, delay_ticks));
+            self.campaign_if_due();
+        }
+    }
+
+    fn campaign_if_due(&mut self) {
+        if self.succession.as_mut().is_some_and(Succession::take_attempt) {
+            // A learner, or a member whose log is not durable yet, skips the attempt.
+            let _ = self.campaign();
             self.settle_timeout();
         }
     }
@@ -114,6 +140,9 @@ impl Engine {
         match messages::check(&message, &self.node.raft, self.guards)? {
             Verdict::Skip => Ok(()),
             Verdict::Step => {
+                if let Some(succession) = &mut self.succession {
+                    succession.yield_to_better(&message, &mut self.node.raft);
+                }
                 let result = self.node.step(message);
                 self.settle_timeout();
                 result.map_err(Code::from)

@@ -159,6 +159,13 @@ pub unsafe extern "C" fn eng_report_unreachable(e: *mut Engine, peer: u64) {
 }
 
 #[no_mangle]
+pub unsafe extern "C" fn eng_report_gone(e: *mut Engine, peer: u64, delay_ticks: u32) {
+    if let Some(engine) = e.as_mut() {
+        engine.report_gone(peer, delay_ticks);
+    }
+}
+
+#[no_mangle]
 pub unsafe extern "C" fn eng_report_snapshot(e: *mut Engine, peer: u64, ok: i32) {
     if let Some(engine) = e.as_mut() {
         engine.report_snapshot(peer, ok != 0);

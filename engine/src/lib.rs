@@ -16,6 +16,7 @@
 //! | [`frame`], [`messages`] | a message out of its bytes; what a peer's message must be before the core sees it |
 //! | [`conf`], [`change`] | configurations, and changes of them |
 //! | [`election`], [`campaign`] | timeouts from a seed; when an election may start |
+//! | [`succession`] | the early election after the leader's process is gone |
 //! | [`reads`] | contexts of reads that nobody has used before |
 //! | [`ready`], [`storage`], [`logger`] | a Ready as C reads it; the log as the core reads it; log lines |
 
@@ -40,3 +41,4 @@ pub mod ready;
 pub mod start;
 pub mod status;
 pub mod storage;
+pub mod succession;

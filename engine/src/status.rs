@@ -50,6 +50,9 @@ impl Engine {
     /// The ticks before the next one with which the core acts: a leader sends heartbeats or looks for its quorum,
     /// everybody else begins an election.
     fn quiet_ticks(&self) -> u16 {
+        if self.succession.is_some() {
+            return 0;
+        }
         let raft = &self.node.raft;
         let until_it_acts = if self.is_leader() {
             let heartbeat = raft.heartbeat_timeout().saturating_sub(raft.heartbeat_elapsed());

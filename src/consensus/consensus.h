@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 #include "base/error.h"
@@ -59,6 +60,9 @@ class Consensus {
 
   /// Where peers listen. Replaces the whole table; connections to unchanged peers stay.
   virtual void SetPeerAddresses(std::map<RaftId, std::string> addresses) = 0;
+
+  /// Names the members that a transfer without a target chooses last. Voting is not affected.
+  virtual void SetTieBreakers(const std::set<RaftId>& /*members*/) {}
 
   /// May be stale.
   [[nodiscard]] virtual Leadership leadership() const = 0;

@@ -3,6 +3,7 @@
 #include "consensus/types.h"
 
 #include <algorithm>
+#include <tuple>
 
 namespace almanac::consensus {
 
@@ -16,6 +17,14 @@ bool Configuration::Contains(RaftId id) const {
 
 bool Configuration::IsExactly(RaftId id) const {
   return voters.size() == 1 && voters.front() == id && learners.empty() && !is_joint();
+}
+
+bool IsBetterSuccessor(const PeerProgress& one, const PeerProgress& other) {
+  const auto merits = [](const PeerProgress& peer) {
+    const bool can_stay = peer.is_active && !peer.needs_snapshot && !peer.is_tie_breaker;
+    return std::tuple(peer.is_active, can_stay, peer.matched, !peer.is_tie_breaker);
+  };
+  return merits(one) > merits(other);
 }
 
 }  // namespace almanac::consensus

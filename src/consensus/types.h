@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -53,7 +54,12 @@ struct PeerProgress {
   bool is_learner = false;
   bool is_active = false;  ///< Heard from within the last election timeout.
   bool needs_snapshot = false;
+  bool is_tie_breaker = false;
 };
+
+/// Whether an automatic transfer of leadership should prefer the voter `one` to `other`: an active
+/// voter first, a tie-breaker last among those, and otherwise the longer log.
+[[nodiscard]] bool IsBetterSuccessor(const PeerProgress& one, const PeerProgress& other);
 
 /// A consistent view of one member, for status pages and metrics.
 struct MemberStatus {
@@ -76,6 +82,11 @@ struct MemberStatus {
   bool lacks_room_for_snapshot = false;
   Configuration configuration;
   std::vector<PeerProgress> peers;  ///< On the leader only, sorted by id.
+  /// The commit index of one to two election timeouts ago.
+  std::optional<LogIndex> earlier_commit{};
+
+  /// A peer that has this entry keeps up. Under steady writes, a distant peer never has `commit`.
+  [[nodiscard]] LogIndex catch_up_index() const { return earlier_commit.value_or(commit); }
 };
 
 }  // namespace almanac::consensus

@@ -5,7 +5,7 @@
 set(trap_sources
   scenario.cc trap_scenarios_adapter.cc trap_scenarios_calls.cc trap_scenarios_engine.cc)
 almanac_test(raft_scenarios_test
-  SOURCES quiet_main.cc raft_scenarios_disk_test.cc raft_scenarios_membership_test.cc
+  SOURCES quiet_main.cc raft_scenarios_disk_test.cc raft_scenarios_failover_test.cc raft_scenarios_membership_test.cc
           raft_scenarios_long_work_test.cc raft_scenarios_test.cc raft_traps_test.cc ${trap_sources}
   DEPS almanac_sim LABELS sim TIMEOUT 120 OPTIMIZED)
 almanac_test(raft_seeds_test SOURCES raft_seeds_test.cc raft_workload.cc seeds_main.cc

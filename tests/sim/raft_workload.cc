@@ -78,6 +78,7 @@ MemberOptions RaftWorkload::DrawMember(const GuardSwitches& guards) {
   options.trailing_entries = random_.Below(30);
   constexpr std::array<std::uint64_t, 4> kLongApplyEvery = {0, 0, 1, 7};
   options.long_apply_every = kLongApplyEvery[options.snapshot_log_bytes % kLongApplyEvery.size()];
+  if (options.trailing_entries % 4 == 0) options.tie_breakers = {RaftId(1), RaftId(4)};
   return options;
 }
 
@@ -213,8 +214,15 @@ void RaftWorkload::FinishRemovals(RaftId leader, const Configuration& now) {
   }
 }
 
+void RaftWorkload::ClosePort(RaftId id) {
+  for (const RaftId at : group_.ids_up()) {
+    if (random_.Chance(0.8)) group_.ReportGone(at, id, Millis(0, 30));
+  }
+}
+
 void RaftWorkload::CrashFor(RaftId id, Duration time) {
   group_.Crash(id);
+  if (random_.Chance(0.5)) ClosePort(id);
   world_.queue().After(time, [this, id] { group_.Start(id); });
 }
 
@@ -228,10 +236,12 @@ void RaftWorkload::CrashStep() {
 }
 
 void RaftWorkload::CutStep() {
+  if (random_.Chance(0.004)) ClosePort(group_.Leader());
   if (!random_.Chance(0.008)) return;
   const RaftId id = Pick(group_.ids());
   if (random_.Chance(0.5)) {
     group_.Isolate(id, true);
+    if (random_.Chance(0.5)) ClosePort(id);
   } else {
     world_.network().Cut(id.value(), Pick(group_.ids()).value());
   }

@@ -66,6 +66,8 @@ class RaftWorkload {
   void RemoveStep(RaftId leader, const consensus::Configuration& now);
   void Remove(RaftId leader, RaftId id);
   void FinishRemovals(RaftId leader, const consensus::Configuration& now);
+  /// Most members find the port of `id` closed.
+  void ClosePort(RaftId id);
   void CrashStep();
   void CutStep();
   void DiskStep();

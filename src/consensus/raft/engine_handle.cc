@@ -65,8 +65,8 @@ EngConfig ConfigOf(const RaftCoreOptions& options, LogIndex applied) {
   config.election_tick = kElectionTicks;
   config.heartbeat_tick = kHeartbeatTicks;
   // Contracts 27: between 1.0 and 1.5 election timeouts.
-  config.election_lo = kElectionTicks;
-  config.election_hi = kElectionTicks + kElectionTicks / 2 + 1;
+  config.election_lo = kElectionTicks + (options.is_tie_breaker ? kTieBreakerDelayTicks : 0);
+  config.election_hi = config.election_lo + kElectionTicks / 2 + 1;
   config.max_size_per_msg = options.limits.message_bytes_max;
   config.max_committed_size_per_ready = options.limits.committed_bytes_per_ready_max;
   config.max_uncommitted_size = options.limits.uncommitted_bytes_max;
@@ -320,6 +320,10 @@ void EngineHandle::Compact(const SnapshotMeta& durable, LogIndex to) {
 
 void EngineHandle::ReportUnreachable(RaftId peer) { eng_report_unreachable(engine_, peer.value()); }
 
+void EngineHandle::ReportGone(RaftId peer, std::uint32_t delay_ticks) {
+  eng_report_gone(engine_, peer.value(), delay_ticks);
+}
+
 void EngineHandle::ReportSnapshot(RaftId peer, bool ok) {
   eng_report_snapshot(engine_, peer.value(), ok ? 1 : 0);
 }
@@ -352,7 +356,8 @@ std::vector<PeerProgress> EngineHandle::Peers() {
   out.reserve(count);
   for (std::size_t i = 0; i < count; ++i) {
     out.push_back({RaftId(peers[i].id), LogIndex(peers[i].matched), peers[i].learner != 0,
-                   peers[i].recent_active != 0, peers[i].state == ENG_PEER_SNAPSHOT});
+                   peers[i].recent_active != 0, peers[i].state == ENG_PEER_SNAPSHOT,
+                   tie_breakers_.contains(RaftId(peers[i].id))});
   }
   return out;
 }

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -90,7 +91,10 @@ class EngineHandle {
   /// `durable` is what peers get from now on; the log up to `to` is dropped from memory.
   void Compact(const SnapshotMeta& durable, LogIndex to);
   void ReportUnreachable(RaftId peer);
+  void ReportGone(RaftId peer, std::uint32_t delay_ticks);
   void ReportSnapshot(RaftId peer, bool ok);
+  /// Only Peers() reports them; the engine treats all voters alike.
+  void SetTieBreakers(const std::set<RaftId>& members) { tie_breakers_ = members; }
 
   [[nodiscard]] bool IsLeader() const;
   [[nodiscard]] EngineStatus GetStatus() const;
@@ -100,6 +104,7 @@ class EngineHandle {
  private:
   explicit EngineHandle(Engine* engine) : engine_(engine) {}
   Engine* const engine_;
+  std::set<RaftId> tie_breakers_;
 };
 
 }  // namespace almanac::consensus::raft

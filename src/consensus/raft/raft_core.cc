@@ -111,6 +111,9 @@ void RaftCore::Impl::Tick() {
   echo_.OnTick();
   repeats_.OnTick();
   if (!is_running()) return;
+  if (++ticks_ % kElectionTicks == 0) {
+    earlier_commit_ = std::exchange(sampled_commit_, engine_->GetStatus().commit);
+  }
   engine_->Tick();
   LeaveJointConfiguration();
   Drive();
@@ -182,6 +185,13 @@ void RaftCore::Impl::OnPeerUnreachable(RaftId peer) {
   if (!is_running()) return;
   repeats_.Forget(peer);
   engine_->ReportUnreachable(peer);
+  Drive();
+}
+
+void RaftCore::Impl::OnPeerGone(RaftId peer) {
+  if (!is_running() || peer != leadership_.leader) return;
+  log::Info("The leader closed its connections and refuses new ones", {{"leader", peer.value()}});
+  engine_->ReportGone(peer, options_.is_tie_breaker ? kTieBreakerDelayTicks / 2 : 0);
   Drive();
 }
 
@@ -302,6 +312,7 @@ MemberStatus RaftCore::Impl::status() const {
   status.self = options_.self;
   status.leadership = leadership_;
   status.commit = engine.commit;
+  status.earlier_commit = earlier_commit_;
   status.applied = applied_;
   status.persisted = engine.persisted;
   status.first_index = engine.first_index;
@@ -338,6 +349,7 @@ FrameVerdict RaftCore::OnSnapshotReceived(RaftId from, std::string_view message,
   return impl_->OnSnapshotReceived(from, message, meta);
 }
 void RaftCore::OnPeerUnreachable(RaftId peer) { impl_->OnPeerUnreachable(peer); }
+void RaftCore::OnPeerGone(RaftId peer) { impl_->OnPeerGone(peer); }
 void RaftCore::OnSnapshotSent(RaftId peer, bool ok) { impl_->OnSnapshotSent(peer, ok); }
 void RaftCore::Propose(std::string payload, ProposeDone done) {
   impl_->Propose(std::move(payload), std::move(done));
@@ -358,6 +370,7 @@ void RaftCore::RemoveMember(RaftId id, StatusDone done) {
 void RaftCore::TransferLeadership(RaftId target, StatusDone done) {
   impl_->TransferLeadership(target, std::move(done));
 }
+void RaftCore::SetTieBreakers(const std::set<RaftId>& members) { impl_->SetTieBreakers(members); }
 void RaftCore::Campaign() { impl_->Campaign(); }
 void RaftCore::RequestSnapshot() { impl_->RequestSnapshot(); }
 void RaftCore::Stop() { impl_->Stop(); }

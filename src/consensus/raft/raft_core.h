@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -27,6 +28,9 @@ namespace almanac::consensus::raft {
 /// Contracts 27: a tick is a twentieth of the election timeout.
 inline constexpr std::uint32_t kElectionTicks = 20;
 inline constexpr std::uint32_t kHeartbeatTicks = 2;
+/// A tie-breaker campaigns this much later than other voters after an election timeout, and half as
+/// much later after OnPeerGone(). It grants its vote as early as they do.
+inline constexpr std::uint32_t kTieBreakerDelayTicks = kElectionTicks;
 
 /// How much the engine puts into one message, one Ready and its pipelines.
 struct EngineLimits {
@@ -54,6 +58,7 @@ struct RaftCoreOptions {
   /// A leader tells the others of a commit with the next entries, or when the loop calls
   /// TellCommit(): one message and its answer less for each command of who sends one at a time.
   bool holds_commits_back = false;
+  bool is_tie_breaker = false;
   /// Constants, except in the build that tests them.
   [[no_unique_address]] GuardSwitches guards;
 };
@@ -126,6 +131,10 @@ class RaftCore {
   /// behind it.
   FrameVerdict OnSnapshotReceived(RaftId from, std::string_view message, const SnapshotMeta& meta);
   void OnPeerUnreachable(RaftId peer);
+  /// The connections with `peer` have closed, and its port refuses a new one. If it is this
+  /// member's leader, the election starts early (decision 0054). It is safe if the peer is in fact
+  /// alive.
+  void OnPeerGone(RaftId peer);
   void OnSnapshotSent(RaftId peer, bool ok);
 
   /// Collects proposals; Pump() proposes all of them as one batch. Completion as Consensus::Propose
@@ -145,6 +154,7 @@ class RaftCore {
   void Promote(RaftId id, StatusDone done);
   void RemoveMember(RaftId id, StatusDone done);
   void TransferLeadership(RaftId target, StatusDone done);
+  void SetTieBreakers(const std::set<RaftId>& members);
   /// Tries to become leader at once (a fresh bootstrap, tests). Ignored where that is not possible.
   void Campaign();
   /// Takes a snapshot now if none is being written.

@@ -45,6 +45,7 @@ class RaftCore::Impl {
   void OnFrameProgress(RaftId from);
   FrameVerdict OnSnapshotReceived(RaftId from, std::string_view message, const SnapshotMeta& meta);
   void OnPeerUnreachable(RaftId peer);
+  void OnPeerGone(RaftId peer);
   void OnSnapshotSent(RaftId peer, bool ok);
   void Propose(std::string payload, ProposeDone done);
   void Pump();
@@ -53,6 +54,7 @@ class RaftCore::Impl {
   void ReadBarrier(StatusDone done);
   void Change(ChangeKind kind, RaftId id, StatusDone done);
   void TransferLeadership(RaftId target, StatusDone done);
+  void SetTieBreakers(const std::set<RaftId>& members) { engine_->SetTieBreakers(members); }
   void Campaign();
   void RequestSnapshot();
   void Stop();
@@ -125,6 +127,10 @@ class RaftCore::Impl {
   Term durable_term_;  ///< Of the last hard state that is on disk.
   Configuration configuration_;
   Leadership leadership_;
+  std::uint64_t ticks_ = 0;
+  /// The commit index is sampled once in each election timeout. These are the last two samples.
+  std::optional<LogIndex> sampled_commit_;
+  std::optional<LogIndex> earlier_commit_;
   /// Committed under this leader, and in no message to the others so far.
   bool has_untold_commit_ = false;
   Burst burst_ = Burst::kEnds;  ///< Of the frame that is being handled.

@@ -21,9 +21,7 @@ RaftId MostAdvanced(RaftId self, const std::vector<PeerProgress>& peers) {
   const PeerProgress* best = nullptr;
   for (const PeerProgress& peer : peers) {
     if (peer.id == self || peer.is_learner) continue;
-    const bool is_better = best == nullptr || (peer.is_active && !best->is_active) ||
-                           (peer.is_active == best->is_active && peer.matched > best->matched);
-    if (is_better) best = &peer;
+    if (best == nullptr || IsBetterSuccessor(peer, *best)) best = &peer;
   }
   return best == nullptr ? RaftId() : best->id;
 }

@@ -136,6 +136,7 @@ class RecordedEvents final : public TransportEvents {
     std::vector<bool> sent;
     std::vector<Refusal> refusals;
     int unreachable = 0;
+    int gone = 0;
   };
   using Condition = std::function<bool(const Log&)>;
 
@@ -157,6 +158,9 @@ class RecordedEvents final : public TransportEvents {
   }
   void OnPeerUnreachable(RaftId) override {
     Change([](Log& log) { ++log.unreachable; });
+  }
+  void OnPeerGone(RaftId) override {
+    Change([](Log& log) { ++log.gone; });
   }
   void OnSnapshotSent(RaftId, const Status& outcome) override {
     Change([&](Log& log) { log.sent.push_back(outcome.has_value()); });

@@ -56,6 +56,8 @@ class SimGroup final : private MemberLinks {
   void Start(RaftId id);
   void Crash(RaftId id);
   void Stop(RaftId id);
+  /// After `delay`, member `at` finds the port of `peer` closed, whether or not `peer` runs.
+  void ReportGone(RaftId at, RaftId peer, Duration delay);
   /// Stops it for good and wipes its disk, as a member does that has learnt that it is out.
   void Retire(RaftId id);
   [[nodiscard]] bool IsRetired(RaftId id) const { return retired_.contains(id); }

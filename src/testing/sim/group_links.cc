@@ -49,6 +49,13 @@ void SimGroup::SendFrame(RaftId from, RaftId to, std::string_view message) {
   world_.network().Send({from.value(), to.value(), message, false}, deliver, lost);
 }
 
+void SimGroup::ReportGone(RaftId at, RaftId peer, Duration delay) {
+  if (at == peer) return;
+  world_.queue().After(delay, [this, at, peer, life = member(at).life()] {
+    WithLife(at, life, [peer](SimMember& witness) { witness.core().OnPeerGone(peer); });
+  });
+}
+
 void SimGroup::SendSnapshot(RaftId from, RaftId to, std::string_view message,
                             const SnapshotMeta& meta) {
   CheckSender(from, message);

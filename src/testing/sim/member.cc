@@ -89,6 +89,7 @@ class SimMember::Life {
     options.trailing_entries = member_.options_.trailing_entries;
     options.limits = member_.options_.limits;
     options.guards = member_.options_.guards;
+    options.is_tie_breaker = member_.options_.tie_breakers.contains(member_.id_);
     const RaftCoreEnvironment environment{
         .log = log_,
         .snapshots = snapshots_,
@@ -105,6 +106,7 @@ class SimMember::Life {
         RaftCore::Create(options, environment, member_.disk_.Recover());
     if (!core) return tl::unexpected(core.error());
     core_ = *std::move(core);
+    core_->SetTieBreakers(member_.options_.tie_breakers);
     core_->Pump();
     const Duration tick = member_.options_.tick;
     ScheduleTick(Duration(static_cast<std::int64_t>(

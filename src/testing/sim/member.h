@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "consensus/raft/raft_core.h"
@@ -33,6 +34,7 @@ struct MemberOptions {
   std::uint64_t long_apply_every = 0;
   /// What is replicated; a RecordingMachine if it is not set.
   std::function<std::unique_ptr<ComparableMachine>()> make_machine;
+  std::set<RaftId> tie_breakers{};
 };
 
 /// What a member asks of the group around it.

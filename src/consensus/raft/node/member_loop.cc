@@ -102,6 +102,7 @@ RaftCoreOptions MemberLoop::CoreOptions() const {
   options.snapshot_log_bytes = options_.snapshot_log_bytes;
   options.trailing_entries = options_.trailing_entries;
   options.holds_commits_back = true;
+  options.is_tie_breaker = options_.is_tie_breaker;
   return options;
 }
 
@@ -239,6 +240,8 @@ void MemberLoop::OnSnapshotNotKept(RaftId from, const Error& why) {
 }
 
 void MemberLoop::OnPeerUnreachable(RaftId peer) { core_->OnPeerUnreachable(peer); }
+
+void MemberLoop::OnPeerGone(RaftId peer) { core_->OnPeerGone(peer); }
 
 void MemberLoop::OnSnapshotSent(RaftId peer, const Status& outcome) {
   (outcome ? measurements_.snapshots_sent : measurements_.snapshots_unsent).Add();

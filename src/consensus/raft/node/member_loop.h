@@ -108,6 +108,7 @@ class MemberLoop final : private TransportEvents {
                                                 const SnapshotMeta& meta) override;
   void OnSnapshotNotKept(RaftId from, const Error& why) override;
   void OnPeerUnreachable(RaftId peer) override;
+  void OnPeerGone(RaftId peer) override;
   void OnSnapshotSent(RaftId peer, const Status& outcome) override;
   void OnRefused(RaftId peer, const Refusal& refusal) override;
 

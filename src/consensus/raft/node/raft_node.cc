@@ -138,6 +138,12 @@ void RaftNode::SetPeerAddresses(std::map<RaftId, std::string> addresses) {
           Ignore);
 }
 
+void RaftNode::SetTieBreakers(const std::set<RaftId>& members) {
+  Request(
+      [members](MemberLoop& member, const StatusDone&) { member.core().SetTieBreakers(members); },
+      Ignore);
+}
+
 void RaftNode::Campaign() {
   Request([](MemberLoop& member, const StatusDone&) { member.core().Campaign(); }, Ignore);
 }

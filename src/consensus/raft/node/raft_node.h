@@ -40,6 +40,7 @@ struct RaftNodeOptions {
   std::uint64_t trailing_entries = 10240;
   /// Where peers listen, as far as it is known at start.
   std::map<RaftId, std::string> peers;
+  bool is_tie_breaker = false;
 };
 
 /// Borrowed for the node's lifetime. `random` is thread-safe.
@@ -95,6 +96,7 @@ class RaftNode final : public Consensus {
   void RemoveMember(RaftId id, StatusDone done) override;
   void TransferLeadership(RaftId target, StatusDone done) override;
   void SetPeerAddresses(std::map<RaftId, std::string> addresses) override;
+  void SetTieBreakers(const std::set<RaftId>& members) override;
   [[nodiscard]] Leadership leadership() const override;
   [[nodiscard]] MemberStatus status() const override;
 

@@ -3,7 +3,11 @@
 #include "consensus/raft/transport/dial.h"
 
 #include <algorithm>
+#include <cerrno>
+#include <system_error>
 #include <utility>
+
+#include <sys/socket.h>
 
 #include "base/limits.h"
 
@@ -11,6 +15,13 @@ namespace almanac::consensus::raft {
 namespace {
 
 constexpr std::chrono::seconds kAddressTimeMin{1};
+
+/// The errno of a finished connect(), or 0.
+int TakeConnectError(int fd) {
+  int error = 0;
+  socklen_t length = sizeof error;
+  return ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &length) == 0 ? error : errno;
+}
 
 }  // namespace
 
@@ -88,6 +99,7 @@ void Dial::TryNext(Error why_not_the_last) {
       why_not_the_last = socket.error();
       continue;
     }
+    ++tried_addresses_;
     const std::weak_ptr<Dial> weak = self;
     const Status watched =
         environment_.loop->Watch(socket->get(), Readiness::kWritable, [weak](Readiness) {
@@ -100,7 +112,8 @@ void Dial::TryNext(Error why_not_the_last) {
     }
     why_not_the_last = watched.error();
   }
-  Finish({tl::unexpected(std::move(why_not_the_last)), std::nullopt});
+  Finish({tl::unexpected(std::move(why_not_the_last)), std::nullopt,
+          closed_ports_ > 0 && closed_ports_ == tried_addresses_});
 }
 
 void Dial::OnReady() {
@@ -110,8 +123,10 @@ void Dial::OnReady() {
 }
 
 void Dial::OnConnected() {
-  if (const Status outcome = ConnectOutcome(connecting_.get()); !outcome) {
-    return TryNext(outcome.error());
+  if (const int error = TakeConnectError(connecting_.get()); error != 0) {
+    if (error == ECONNREFUSED) ++closed_ports_;
+    return TryNext(
+        Error{ErrorCode::kUnavailable, "connect: " + std::generic_category().message(error)});
   }
   Allow(AddressTime(), &Dial::OnLateAddress);
   if (environment_.tls == nullptr) {

@@ -43,6 +43,7 @@ struct DialEnvironment {
 struct DialOutcome {
   Result<std::unique_ptr<ByteStream>> stream;
   std::optional<Refusal> refusal;
+  bool is_port_closed = false;  ///< Every address that could be tried gave ECONNREFUSED.
 };
 
 /// Shared, because a look-up may come back after everybody lost interest. Confined to the raft
@@ -88,6 +89,8 @@ class Dial : public std::enable_shared_from_this<Dial> {
   std::string host_;  ///< Whose certificate it must be.
   std::vector<SocketAddress> addresses_;
   std::size_t next_address_ = 0;
+  std::size_t tried_addresses_ = 0;  ///< Without those that failed at once, for lack of a route.
+  std::size_t closed_ports_ = 0;
   UniqueFd connecting_;
   std::unique_ptr<ByteStream> stream_;  ///< Once connected.
   TlsStream* tls_stream_ = nullptr;     ///< The same, while TLS is being agreed upon.

@@ -27,6 +27,11 @@ bool PeeksLikePeer(int fd) {
   return size > 0 && BeginsLikePeer({first.data(), static_cast<std::size_t>(size)});
 }
 
+bool HasClosedSilently(int fd) {
+  char first = 0;
+  return ::recv(fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<PeerListener>> PeerListener::Open(
@@ -145,6 +150,11 @@ void PeerListener::OnReady(Strangers::iterator stranger) {
 }
 
 bool PeerListener::OpenStream(Strangers::iterator stranger) {
+  // A probe of the port is no failed TLS handshake, and deserves no warning.
+  if (HasClosedSilently(stranger->socket.get())) {
+    Drop(stranger);
+    return false;
+  }
   stranger->looks_like_peer = PeeksLikePeer(stranger->socket.get());
   if (tls_.server == nullptr) {
     stranger->link->stream = std::make_unique<TcpStream>(std::move(stranger->socket));

@@ -46,7 +46,12 @@ void PeerSender::Flush() {
   if (link_) link_->Flush();
 }
 
+bool PeerSender::TakeSignOfExit() {
+  return is_port_closed_ && std::exchange(has_lost_link_, false);
+}
+
 void PeerSender::ConnectNow() {
+  is_port_closed_ = false;
   failing_since_.reset();
   is_cut_off_ = false;
   if (pause_) {
@@ -66,6 +71,7 @@ void PeerSender::Connect() {
 
 void PeerSender::OnDialled(DialOutcome outcome) {
   dial_.reset();
+  is_port_closed_ = outcome.is_port_closed;
   if (outcome.stream) return OnOpen(std::move(*outcome.stream));
   const Error& why = outcome.stream.error();
   if (why.code == ErrorCode::kDenied && !outcome.refusal && why.message != last_denial_) {
@@ -90,6 +96,7 @@ void PeerSender::OnOpen(std::unique_ptr<ByteStream> stream) {
   events.on_closed = [this](const Error& why) {
     log::Debug("raft peer disconnected", {{"address", address_}, {"error", why.message}});
     const std::shared_ptr<Link> keep = std::exchange(link_, nullptr);
+    has_lost_link_ = true;
     callbacks_.on_unreachable();
     ScheduleConnect(false);
   };

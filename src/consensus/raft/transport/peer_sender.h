@@ -45,6 +45,8 @@ class PeerSender {
   void ConnectNow();
   /// Whether every attempt to connect has failed for some seconds since that sign of life.
   [[nodiscard]] bool is_cut_off() const { return is_cut_off_; }
+  /// True once after a connection has closed, if the latest attempt found the port closed.
+  [[nodiscard]] bool TakeSignOfExit();
 
  private:
   void Connect();
@@ -63,6 +65,8 @@ class PeerSender {
   Duration next_pause_;
   std::optional<Instant> failing_since_;
   bool is_cut_off_ = false;
+  bool has_lost_link_ = false;
+  bool is_port_closed_ = false;
   std::string last_denial_;  ///< Logged once, not with every attempt.
 };
 

@@ -89,6 +89,12 @@ void TcpTransport::SetPeerAddresses(const std::map<RaftId, std::string>& address
 
 void TcpTransport::ReportDeferred() {
   for (const RaftId peer : std::exchange(unreachable_, {})) events_.OnPeerUnreachable(peer);
+  for (const auto& [peer, sender] : senders_) {
+    // While the peer's own connection is open, a refusal only shows a firewall.
+    if (!incoming_.contains({peer, LinkKind::kMessages}) && sender->TakeSignOfExit()) {
+      events_.OnPeerGone(peer);
+    }
+  }
   for (const auto& [peer, outcome] : std::exchange(snapshots_sent_, {})) {
     events_.OnSnapshotSent(peer, outcome);
   }

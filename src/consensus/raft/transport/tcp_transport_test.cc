@@ -77,6 +77,54 @@ TEST_F(TcpTransportTest, ANameIsLookedUpAndABadOneDoesNoHarm) {
   EXPECT_TRUE(SendUntilHeard(one, kTwo, two, "by name"));
 }
 
+/// Returns once `from` has made at least one more attempt to connect, and has failed.
+bool AwaitFailedDial(TestPeer& from) {
+  const int before = from.events.log().unreachable;
+  return from.events.Wait([&](const Log& log) { return log.unreachable >= before + 3; });
+}
+
+TEST_F(TcpTransportTest, APeerIsGoneOnceForEachClosedConnection) {
+  TestPeer one(SetupOf(kOne));
+  PeerSetup setup = SetupOf(kTwo);
+  setup.bind = TestPeer(setup).address();
+  one.Knows(kTwo, setup.bind);
+  for (int exits = 0; exits < 2; ++exits) {
+    ASSERT_TRUE(AwaitFailedDial(one));
+    EXPECT_EQ(one.events.log().gone, exits);
+    {
+      TestPeer two(setup);
+      ASSERT_TRUE(SendUntilHeard(one, kTwo, two, "connected"));
+    }
+    ASSERT_TRUE(one.events.Wait([&](const Log& log) { return log.gone == exits + 1; }));
+  }
+}
+
+TEST_F(TcpTransportTest, APeerWhosePortStaysOpenIsNotGone) {
+  TestPeer one(SetupOf(kOne));
+  TestPeer two(SetupOf(kTwo));
+  one.Knows(kTwo, two.address());
+  ASSERT_TRUE(SendUntilHeard(one, kTwo, two, "connected"));
+  two.Leave();
+  ASSERT_TRUE(AwaitFailedDial(one));
+  EXPECT_EQ(one.events.log().gone, 0);
+}
+
+TEST_F(TcpTransportTest, APeerIsNotGoneWhileItsOwnConnectionIsOpen) {
+  TestPeer one(SetupOf(kOne));
+  TestPeer sending(SetupOf(kTwo));
+  sending.Knows(kOne, one.address());
+  ASSERT_TRUE(SendUntilHeard(sending, kOne, one, "alive"));
+  {
+    TestPeer listening(SetupOf(kTwo));
+    one.Knows(kTwo, listening.address());
+    ASSERT_TRUE(SendUntilHeard(one, kTwo, listening, "connected"));
+  }
+  ASSERT_TRUE(AwaitFailedDial(one));
+  EXPECT_EQ(one.events.log().gone, 0);
+  sending.Leave();
+  EXPECT_TRUE(one.events.Wait([](const Log& log) { return log.gone == 1; }));
+}
+
 struct RefusalCase {
   std::string name;
   PeerSetup caller;

@@ -31,6 +31,9 @@ class TransportEvents {
   /// A snapshot can't be written here: kExhausted if there is no room for it.
   virtual void OnSnapshotNotKept(RaftId from, const Error& why) = 0;
   virtual void OnPeerUnreachable(RaftId peer) = 0;
+  /// The message connections with `peer` have closed in both directions, and its port refuses a new
+  /// one. Reported once for each closed connection to it, after the last message from it.
+  virtual void OnPeerGone(RaftId peer) = 0;
   /// kInternal: our own file can't be read.
   virtual void OnSnapshotSent(RaftId peer, const Status& outcome) = 0;
   /// `peer` refused our connection.
