@@ -367,6 +367,7 @@ Status Admission::AwaitCaughtUp(RaftId id) {
   Status state = Fail(ErrorCode::kTimeout,
                       "not caught up within 30 s; check that the leader can reach that address and "
                       "that the node has free disk space");
+  LogIndex added;  // The first commit index seen here covers the entry that added the learner.
   const bool done = PollUntil(clock_, clock_.Now() + limits::kCatchUpTimeout, kPollInterval, [&] {
     const auto consensus = store_.consensus();
     if (consensus == nullptr || !member_.leadership().is_serving) {
@@ -374,8 +375,10 @@ Status Admission::AwaitCaughtUp(RaftId id) {
       return true;
     }
     const auto status = consensus->status();
+    if (added == LogIndex()) added = status.commit;
+    const LogIndex needed = std::max(added, status.catch_up_index());
     for (const auto& peer : status.peers) {
-      if (peer.id == id && peer.is_active && peer.matched >= status.commit) {
+      if (peer.id == id && peer.is_active && peer.matched >= needed) {
         state = {};
         return true;
       }

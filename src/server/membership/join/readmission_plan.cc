@@ -24,7 +24,8 @@ consensus::PeerProgress ProgressOf(const consensus::MemberStatus& raft, RaftId i
 bool IsCaughtUp(const consensus::MemberStatus& raft, RaftId id) {
   const consensus::PeerProgress peer = ProgressOf(raft, id);
   return peer.is_active && !peer.needs_snapshot && peer.matched != LogIndex() &&
-         peer.matched.value() + kEntriesBehindMax >= raft.commit.value();
+         (peer.matched.value() + kEntriesBehindMax >= raft.commit.value() ||
+          peer.matched >= raft.catch_up_index());
 }
 
 bool HasQuorumWithout(const consensus::MemberStatus& raft, RaftId lost) {
