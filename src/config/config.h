@@ -59,6 +59,7 @@ struct MetaConfig {
   std::string new_user_rights = "admin";  ///< "admin" or "none".
   std::vector<std::string> previous_shared_secrets;
   std::vector<std::string> allowed_hosts;
+  bool tie_breaker = false;
 };
 
 struct AdminConfig {

@@ -56,6 +56,7 @@ std::vector<ConfigKey> MakeKeys() {
       ALMANAC_KEY("meta", "allowed-hosts", meta.allowed_hosts),
       ALMANAC_KEY("meta", "new-user-rights", meta.new_user_rights),
       ALMANAC_SECRET("meta", "previous-shared-secrets", meta.previous_shared_secrets),
+      ALMANAC_KEY("meta", "tie-breaker", meta.tie_breaker),
       ALMANAC_KEY("admin", "enabled", admin.enabled),
       ALMANAC_KEY("admin", "bind-address", admin.bind_address),
       ALMANAC_KEY("shards", "move-grace", shards.move_grace),

@@ -25,6 +25,7 @@
 #include "server/membership/cluster_members.h"
 #include "server/membership/peer/http_peer_api.h"
 #include "server/shards/orders/self_healer.h"
+#include "server/tie_breaker/tie_breakers.h"
 #include "server/upgrade/upgrade_gate.h"
 #include "store/store.h"
 
@@ -55,7 +56,8 @@ server::MemberOptions MemberOf(const MetaNodeOptions& options, const server::Met
 }
 
 server::Announcement OwnAnnouncement(const MetaNodeOptions& options, const MetaNodeEnvironment& env,
-                                     const server::ServerWatch& servers) {
+                                     const server::ServerWatch& servers,
+                                     const server::MetaConfig& meta) {
   server::Announcement own;
   own.tcp_address = options.raft_address;
   own.http_address = options.http_address;
@@ -63,6 +65,7 @@ server::Announcement OwnAnnouncement(const MetaNodeOptions& options, const MetaN
   own.node_type = "meta";
   own.version = options.version;
   own.log_writes = servers.own_writes();
+  own.is_tie_breaker = meta.tie_breaker;
   if (const auto expiry = env.certificate_expiry()) {
     // Certificates can outlast the year 2262, and WallTime cannot.
     const auto last = std::chrono::duration_cast<std::chrono::seconds>(Duration::max());
@@ -122,6 +125,7 @@ struct MetaNode::Parts {
   server::SelfHealer healer;
   server::Observer observer;
   server::ServerWatch servers;
+  server::TieBreakers tie_breakers;
   server::ExpiryGuard expiries;
   server::Gossip gossip;
   server::RequestCounters requests;
@@ -183,16 +187,24 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
                {env.data_nodes, config.meta.data_use_tls ? "https" : "http"},
                env.pools.own,
                config.meta.auth_enabled}),
+      tie_breakers({{membership.member(), store, peers, env.clock},
+                    membership.actions(),
+                    announcements,
+                    servers,
+                    env.pools.own,
+                    env.resolve,
+                    env.probe,
+                    config.meta.tie_breaker}),
       expiries({store, data_nodes.census(), host_clocks, env.pools.own, env.clock}),
-      gossip({[this] { return OwnAnnouncement(options, environment, servers); }, options.scheme,
-              config.meta.gossip_frequency},
+      gossip({[this] { return OwnAnnouncement(options, environment, servers, config.meta); },
+              options.scheme, config.meta.gossip_frequency},
              {store, announcements, env.peers, credential, env.pools.own, env.clock, env.random}),
       requests(env.clock),
       api(server::ApiContext{
           .store = store,
           .member = membership.member(),
           .membership = {membership.admission(), membership.removals(), membership.retirement(),
-                         peers},
+                         peers, tie_breakers},
           .reads = {reads.hub(), reads.first_reads(), reads.group_index(), data_nodes.departed(),
                     reads.encoded(), reads.encoded_for_users(), reads.failover()},
           .access = {auth, passwords, config.meta.new_user_rights == "admin",
@@ -222,7 +234,7 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           [this] { return upgrade.blockers(); },
           data_nodes.census(),
           servers,
-          [this] { return OwnAnnouncement(options, environment, servers); },
+          [this] { return OwnAnnouncement(options, environment, servers, config.meta); },
           config.shards.capacity_percent,
           [this] { return leases.querier_silence(); },
           [this] { return leases.FindUnsafe(); },
@@ -312,6 +324,7 @@ Result<Duration> MetaNode::Tick() {
   parts_->membership.Tick();
   parts_->upgrade.Tick();
   parts_->servers.Tick();
+  parts_->tie_breakers.Tick();
   parts_->expiries.Tick();
   parts_->reads.Tick(parts_->servers.handicaps());
   parts_->data_nodes.census().Tick();

@@ -182,7 +182,7 @@ Status MetaServer::Parts::Compose(bool single_server, std::string version) {
   self.scheme = tls.scheme;
   self.version = std::move(version);
   replicas.emplace(RaftReplicaOptions{directory->raft_path(), config.meta.election_timeout,
-                                      config.meta.snapshot_log_bytes},
+                                      config.meta.snapshot_log_bytes, config.meta.tie_breaker},
                    RaftReplicaEnvironment{clock, random, files, pools.raft, pools.names, *listener,
                                           EndProcess, &measurements});
   std::vector<Executor*> loops;

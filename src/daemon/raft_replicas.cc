@@ -58,6 +58,7 @@ Result<std::unique_ptr<server::Replica>> RaftReplicas::Start(
   options.directory = options_.directory;
   options.election_timeout = options_.election_timeout;
   options.snapshot_log_bytes = options_.snapshot_log_bytes;
+  options.is_tie_breaker = options_.is_tie_breaker;
   options.peers = std::move(peers);
   raft::HandshakePolicy policy = [check = check_](RaftId peer) -> std::optional<raft::Refusal> {
     auto refusal = check(peer);

@@ -26,6 +26,7 @@ struct RaftReplicaOptions {
   std::string directory;
   Duration election_timeout = std::chrono::seconds(1);
   std::uint64_t snapshot_log_bytes = 0;
+  bool is_tie_breaker = false;
 };
 
 /// Everything around it, borrowed.

@@ -4,6 +4,7 @@
 #include "ctl/commands/definitions.h"
 #include "ctl/dry_run/plans.h"
 #include "ctl/json_answers.h"
+#include "http/json_fields.h"
 
 namespace almanac::ctl {
 namespace {
@@ -16,8 +17,16 @@ CommandResult TransferLeader(Invocation& invocation, const CommandFlags& /*flags
   if (!body) return NewError(Failed(invocation, body.error()).value());
   const auto leader = ParseNode(*body);
   if (!leader) return NewError(OperationError(leader.error().message).value());
-  invocation.Report("Meta node " + leader->address + " leads",
-                    JsonObject().Number("id", leader->id).Text("addr", leader->address));
+  std::string text = "Meta node " + leader->address + " leads";
+  JsonObject fields;
+  fields.Number("id", leader->id).Text("addr", leader->address);
+  if (http::JsonFlag(http::ParseJsonObject(*body), "tie-breaker")) {
+    text +=
+        ", but this will not last: it is a tie-breaker, and transfers leadership as soon as "
+        "another server can take it";
+    fields.Raw("tie-breaker", "true");
+  }
+  invocation.Report(text, fields);
   return {};
 }
 

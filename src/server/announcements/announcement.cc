@@ -64,6 +64,7 @@ Result<Announcement> ReadAnnouncement(const json::value& value) {
     if (const Status read = ReadTime(object, key, time); !read) return tl::unexpected(read.error());
   }
   out.log_writes = ReadWriteTimes(object);
+  out.is_tie_breaker = http::JsonFlag(object, "tie-breaker");
   const json::value* context = http::FindJsonKey(object, "context");
   if (context != nullptr && !context->is_object() && !context->is_null()) {
     return Fail(ErrorCode::kInvalid, "\"context\" must be an object");
@@ -110,6 +111,7 @@ void AppendVersion(std::string& out, const Announcement& announcement) {
     out += json::serialize(
         json::object{{"fastest-ns", times->fastest.count()}, {"median-ns", times->median.count()}});
   }
+  if (announcement.is_tie_breaker) out += ",\"tie-breaker\":true";
   out += '}';
 }
 

@@ -31,6 +31,7 @@ struct Announcement {
   /// A meta server's clock minus this server's, at its last own announcement. Never passed on.
   std::optional<Duration> clock_offset{};
   std::optional<WriteTimes> log_writes{};  ///< Of a meta server that has written recently.
+  bool is_tie_breaker = false;
 
   friend bool operator==(const Announcement&, const Announcement&) = default;
 };

@@ -43,7 +43,13 @@ void Gossip::Tick(bool has_leader) {
   }
   if (!has_seen_leader_) return;
   const auto consensus = store_.consensus();
-  const RaftId leader = consensus == nullptr ? RaftId() : consensus->leadership().leader;
+  const auto raft = consensus == nullptr ? consensus::MemberStatus() : consensus->status();
+  const RaftId leader = raft.leadership.leader;
+  // A new leader must know the tie-breakers before it chooses a successor.
+  if (leader != RaftId() && raft.configuration.HasVoter(raft.self) &&
+      std::exchange(greeted_term_, raft.leadership.term) != raft.leadership.term) {
+    owes_leader_ |= options_.self().is_tie_breaker;
+  }
   const bool is_due = now >= next_round_;
   if (!is_due && !(owes_leader_ && has_leader)) return;
   if (is_due) next_round_ = now + options_.frequency;

@@ -76,6 +76,7 @@ class Gossip {
   std::atomic<bool> is_running_{false};
   // Confined to the thread of Tick().
   bool has_seen_leader_ = false;
+  Term greeted_term_;  ///< The last term whose leader was due to learn this server's role.
   bool owes_leader_ = false;
   Instant next_round_{};
   Instant next_upkeep_{};

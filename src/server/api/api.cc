@@ -87,6 +87,7 @@ const std::vector<Route>& Routes() {
       {"POST", "/join", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::Join},
       {"POST", "/enlist", Right::kInternal, WhenClosing::k503, kInfo, routes::Enlist},
       {"POST", "/transfer-leader", Right::kAdmin, WhenClosing::k503, kInfo, routes::TransferLeader},
+      {"GET", "/candidacy", Right::kInternal, WhenClosing::k503, kDebug, routes::ReportCandidacy},
       {"POST", "/leave", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::Leave},
       {"POST", "/remove", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::Remove},
       {"GET", "/remove-meta", Right::kAddRemoveNodeHere, WhenClosing::k503, kInfo,

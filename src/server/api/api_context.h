@@ -37,12 +37,15 @@
 
 namespace almanac::server {
 
+class TieBreakers;
+
 /// Who comes, who goes, and how other members are asked.
 struct MembershipServices {
   Admission& admission;
   Removals& removals;
   Retirement& retirement;
   PeerApi& peers;
+  const TieBreakers& tie_breakers;
 };
 
 /// The Index that the group has surely reached, asked of the leader.

@@ -123,6 +123,7 @@ void Readdress(const CallPtr& call);
 
 // routes_leadership.cc
 void TransferLeader(const CallPtr& call);
+void ReportCandidacy(const CallPtr& call);
 
 // routes_removal.cc
 void Leave(const CallPtr& call);

@@ -33,4 +33,9 @@ struct ClockVerdict {
 [[nodiscard]] ClockVerdict JudgeClocks(const std::vector<ServerClock>& servers,
                                        const std::vector<Duration>& data_nodes);
 
+/// The healthy servers whose clocks allow them to lead: those that agree with the data nodes, or
+/// without data nodes with most servers. If no server agrees, the clocks exclude none.
+[[nodiscard]] std::set<std::string> FindSoundServers(const std::vector<ServerClock>& servers,
+                                                     std::vector<Duration> data_nodes);
+
 }  // namespace almanac::server

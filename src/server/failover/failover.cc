@@ -61,12 +61,16 @@ void Failover::AskForIndex() {
 
 void Failover::Reorder(const model::Cluster& cluster, const model::ReorderMetaNodes& command) {
   const std::string first = cluster.public_state().meta_nodes->nodes.front().http_address;
-  env_.store.ExecuteOwn(command, [this, first](const Result<store::Executed>& executed) {
+  const bool is_for_role = !order_check_.is_first_unhealthy();
+  env_.store.ExecuteOwn(command, [this, first,
+                                  is_for_role](const Result<store::Executed>& executed) {
     const std::string error = executed ? executed->outcome.error : executed.error().message;
     std::unique_lock lock(mutex_);
     const bool is_repeated = std::exchange(reorder_error_, error) == error;
     lock.unlock();
-    if (error.empty()) {
+    if (is_for_role) {
+      if (error.empty()) log::Info("Moved the tie-breaker behind the other healthy meta servers");
+    } else if (error.empty()) {
       log::Warn("Moved an unhealthy meta server from the first place; data nodes now use another",
                 {{"server", first}});
     } else if (!is_repeated) {

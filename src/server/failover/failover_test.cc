@@ -138,6 +138,23 @@ TEST_F(OrderCheckTest, AShortOutageOrAnotherServersOutageChangesNothing) {
   }
 }
 
+TEST_F(OrderCheckTest, ATieBreakerIsLastAmongTheHealthyServers) {
+  raft.peers[1].is_tie_breaker = true;
+  EXPECT_EQ(Run(seconds(6)), "132");
+  EXPECT_FALSE(check.is_first_unhealthy());
+  raft.peers[0].is_active = false;
+  EXPECT_EQ(Run(seconds(6)), "321");
+  EXPECT_TRUE(check.is_first_unhealthy());
+  handicaps["m3:8091"] = Handicap::kSlowDisk;
+  EXPECT_EQ(Run(seconds(6)), "231");
+  handicaps.clear();
+  raft.peers[0].is_active = true;
+  EXPECT_EQ(Run(seconds(6)), "312");
+  const MetaIndex settled = cluster->index();
+  EXPECT_EQ(Run(seconds(60)), "312");
+  EXPECT_EQ(cluster->index(), settled);
+}
+
 TEST_F(OrderCheckTest, LearnersAndStuckServersAreUnhealthy) {
   raft.peers[0].is_learner = true;
   raft.peers[1].matched = LogIndex(9);

@@ -22,6 +22,16 @@ bool IsHealthyServer(const model::Cluster& cluster, const consensus::MemberStatu
       });
 }
 
+bool IsTieBreakerNode(const model::Cluster& cluster, const consensus::MemberStatus& raft,
+                      const model::Node& node) {
+  const auto& members = cluster.private_state().members->members;
+  return std::ranges::any_of(raft.peers, [&](const consensus::PeerProgress& peer) {
+    const auto member = std::ranges::find(members, peer.id, &model::Member::raft_id);
+    return peer.is_tie_breaker && member != members.end() &&
+           member->http_address == node.http_address;
+  });
+}
+
 }  // namespace
 
 std::optional<model::ReorderMetaNodes> OrderCheck::Next(const model::Cluster& cluster,
@@ -43,16 +53,25 @@ std::optional<model::ReorderMetaNodes> OrderCheck::Next(const model::Cluster& cl
     leaderless_since_.reset();
   }
   const LogIndex commit = first_->commit;
+  const auto is_tie_breaker = [&](const model::Node& node) {
+    return IsTieBreakerNode(cluster, raft, node);
+  };
   const auto handicap = [&](const model::Node& node) {
     if (!IsHealthyServer(cluster, raft, node, commit)) return Handicap::kUnreachable;
     const auto found = handicaps.find(node.http_address);
-    return found == handicaps.end() ? Handicap::kNone : found->second;
+    if (found != handicaps.end()) return found->second;
+    return is_tie_breaker(node) ? Handicap::kTieBreaker : Handicap::kNone;
   };
   const Handicap mildest = handicap(*std::ranges::min_element(nodes, {}, handicap));
   if (mildest == Handicap::kUnreachable) return std::nullopt;
-  if (handicap(nodes.front()) == mildest) first_ = {nodes.front().id, now, raft.commit};
+  const bool is_tie_breaker_early = std::ranges::count(std::ranges::find_if(nodes, is_tie_breaker),
+                                                       nodes.end(), Handicap::kNone, handicap) > 0;
+  if (handicap(nodes.front()) == mildest && !is_tie_breaker_early) {
+    first_ = {nodes.front().id, now, raft.commit};
+  }
   if (now - first_->time < kUnhealthyMax) return std::nullopt;
   first_->time = now;  // Spaces out the attempts if this one fails.
+  is_first_unhealthy_ = handicap(nodes.front()) > Handicap::kTieBreaker;
   std::vector<model::Node> sorted = nodes;
   std::ranges::stable_sort(sorted, {}, handicap);
   model::ReorderMetaNodes command;

@@ -21,12 +21,12 @@
 namespace almanac::server {
 
 /// Why data nodes should prefer another server, from the mildest reason to the worst.
-enum class Handicap : std::uint8_t { kNone, kSlowDisk, kWrongClock, kUnreachable };
+enum class Handicap : std::uint8_t { kNone, kTieBreaker, kSlowDisk, kWrongClock, kUnreachable };
 /// The handicaps that Raft does not show, by HTTP address.
 using Handicaps = std::map<std::string, Handicap>;
 
-/// Only an unhealthy first server causes a new order, so a recovered server is not moved back.
-/// Thread-compatible.
+/// Only an unhealthy first server, or a tie-breaker before a healthy server, causes a new order. So
+/// a recovered server is not moved back. Thread-compatible.
 class OrderCheck {
  public:
   static constexpr Duration kUnhealthyMax = std::chrono::seconds(5);
@@ -39,6 +39,8 @@ class OrderCheck {
                                                             const consensus::MemberStatus& raft,
                                                             Instant now,
                                                             const Handicaps& handicaps);
+  /// The reason for the last command. If false, it only moves a tie-breaker back.
+  [[nodiscard]] bool is_first_unhealthy() const { return is_first_unhealthy_; }
 
  private:
   /// When the first server was last healthy, and the commit index of that moment.
@@ -50,6 +52,7 @@ class OrderCheck {
 
   std::optional<Instant> leaderless_since_;
   std::optional<LastHealthy> first_;  ///< Set only on the leader.
+  bool is_first_unhealthy_ = false;
 };
 
 }  // namespace almanac::server

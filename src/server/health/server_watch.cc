@@ -22,15 +22,6 @@ constexpr Duration kSuspiciousLead = std::chrono::minutes(1);
 /// Bounds the duration of a round in a large cluster.
 constexpr std::size_t kDataClocksMax = 9;
 
-std::optional<ServerClock> ReadClockAt(const TransferEnvironment& self, const ClockSource& source,
-                                       const std::string& address, const char* path) {
-  if (self.member.is_stopping()) return std::nullopt;
-  const auto read = ReadClocks(self.clock, {{&source, address, path}}).front();
-  if (!read) return std::nullopt;
-  const Duration offset(read->At(self.clock.Now()).unix_nanos - self.clock.WallNow().unix_nanos);
-  return ServerClock{address, offset, read->status == 200};
-}
-
 bool IsAboutToStop(const model::Cluster& cluster, const model::Member& member, WallTime now) {
   return IsBeingRemoved(cluster, member.http_address) ||
          model::IsInMaintenance(cluster, MetaNodeIdOf(cluster, member), now);
@@ -70,44 +61,70 @@ void ServerWatch::Tick() {
   next_round_ = now + kClockRoundInterval;
 }
 
-ClockVerdict ServerWatch::CompareClocks() const {
+ServerWatch::Offsets ServerWatch::ReadOffsets() const {
   const TransferEnvironment& self = env_.self;
+  if (self.member.is_stopping()) return {};
   const auto view = self.store.view();
-  std::vector<ServerClock> servers;
-  for (const model::Member& member : MembersOf(*view->cluster)) {
+  const auto& members = MembersOf(*view->cluster);
+  const std::string& own = self.member.options().http_address;
+  std::vector<ClockRequest> requests;
+  for (const model::Member& member : members) {
     // /ready would not do: a restarted server stays unready while the leader refuses its token.
-    auto server = member.http_address == self.member.options().http_address
-                      ? std::optional(ServerClock{member.http_address, {}, true})
-                      : ReadClockAt(self, env_.servers, member.http_address, "/health");
-    if (!server) continue;
-    server->is_healthy &= self.member.configuration().HasVoter(member.raft_id) &&
-                          !IsAboutToStop(*view->cluster, member, self.clock.WallNow());
-    servers.push_back(std::move(*server));
+    if (member.http_address != own)
+      requests.push_back({&env_.servers, member.http_address, "/health"});
   }
   const auto census = env_.census.report();
-  std::vector<Duration> data_nodes;
   std::size_t asked = 0;
   for (const DataNodeReport& node : census->nodes) {
     if (node.state == DataNodeState::kDown) continue;
     if (++asked > kDataClocksMax) break;
-    const auto read = ReadClockAt(self, env_.data_nodes, node.node.tcp_address, "/status");
-    if (read) data_nodes.push_back(read->offset);
+    requests.push_back({&env_.data_nodes, node.node.tcp_address, "/status"});
+  }
+  const auto readings = ReadClocks(self.clock, requests);
+  std::size_t next = 0;
+  const auto take = [&]() -> std::optional<ServerClock> {
+    const std::string& address = requests[next].address;
+    const auto& read = readings[next++];
+    if (!read) return std::nullopt;
+    const Duration offset(read->At(self.clock.Now()).unix_nanos - self.clock.WallNow().unix_nanos);
+    return ServerClock{address, offset, read->status == 200};
+  };
+  Offsets found;
+  for (const model::Member& member : members) {
+    auto server = member.http_address == own ? std::optional(ServerClock{own, {}, true}) : take();
+    if (!server) continue;
+    server->is_healthy &= self.member.configuration().HasVoter(member.raft_id) &&
+                          !IsAboutToStop(*view->cluster, member, self.clock.WallNow());
+    found.servers.push_back(std::move(*server));
+  }
+  while (next < readings.size()) {
+    if (const auto node = take()) found.data_nodes.push_back(node->offset);
   }
   // A data node responds only once a server has given it the metadata. After a restart of the whole
   // cluster, the wrong clock can prevent that, and then the majority of the servers stands in.
   if (asked == 0 && !view->cluster->public_state().data_nodes->nodes.empty()) {
-    for (const ServerClock& server : servers) data_nodes.push_back(server.offset);
+    for (const ServerClock& server : found.servers) found.data_nodes.push_back(server.offset);
   }
-  return JudgeClocks(servers, data_nodes);
+  return found;
+}
+
+std::set<std::string> ServerWatch::FindFitLeaders() const {
+  const Offsets offsets = ReadOffsets();
+  return FindSoundServers(offsets.servers, offsets.data_nodes);
 }
 
 void ServerWatch::RunClockRound() {
-  const ClockVerdict verdict = CompareClocks();
+  const Offsets offsets = ReadOffsets();
+  const ClockVerdict verdict = JudgeClocks(offsets.servers, offsets.data_nodes);
   std::unique_lock lock(mutex_);
   clocks_ = verdict;
   if (!verdict.ahead.empty()) suspects_until_ = env_.self.clock.Now() + kClockSuspicionTime;
   lock.unlock();
-  for (const std::string& successor : verdict.sound) {
+  std::vector<std::string> successors(verdict.sound.begin(), verdict.sound.end());
+  std::ranges::stable_partition(successors, [this](const std::string& server) {
+    return !IsTieBreaker(env_.self.store, server);
+  });
+  for (const std::string& successor : successors) {
     if (!own_clock_lead() || !env_.self.member.leadership().is_serving) break;
     const auto leader = TransferLeadership(env_.self, successor);
     log::Warn("Yielding leadership, because this server's clock is ahead of the data nodes'",

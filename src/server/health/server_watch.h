@@ -10,8 +10,10 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/os/thread.h"
 #include "consensus/measurements.h"
@@ -38,8 +40,8 @@ struct ServerWatchEnvironment {
   bool checks_tokens = false;  ///< Without authentication, no clock causes a refusal.
 };
 
-/// Thread-safe, except that Tick() is confined to one thread. No call blocks. Servers are named by
-/// their HTTP addresses.
+/// Thread-safe, except that Tick() is confined to one thread. Only FindFitLeaders() blocks. Servers
+/// are named by their HTTP addresses.
 class ServerWatch {
  public:
   explicit ServerWatch(ServerWatchEnvironment environment) : env_(std::move(environment)) {}
@@ -56,10 +58,18 @@ class ServerWatch {
   /// The median log write of each slow server. Only the leader knows them.
   [[nodiscard]] std::map<std::string, Duration> slow_disks() const;
   [[nodiscard]] Handicaps handicaps() const;
+  /// The voters that are healthy, have a sound clock, and are not about to be stopped or removed.
+  [[nodiscard]] std::set<std::string> FindFitLeaders() const;
 
  private:
+  /// Relative to this server's clock.
+  struct Offsets {
+    std::vector<ServerClock> servers;
+    std::vector<Duration> data_nodes;
+  };
+
   /// These two block, and run on the pool.
-  [[nodiscard]] ClockVerdict CompareClocks() const;
+  [[nodiscard]] Offsets ReadOffsets() const;
   void RunClockRound();
 
   const ServerWatchEnvironment env_;

@@ -270,6 +270,9 @@ class MaintenanceStep {
   /// lead, which the operator has then accepted with -force.
   Status MoveLeadership() {
     const Member& member = env_.health.member;
+    std::ranges::stable_partition(voters_, [this](const VoterFact& voter) {
+      return !IsTieBreaker(env_.store, voter.http_address);
+    });
     const auto successor = std::ranges::find_if(voters_, &VoterFact::is_dependable);
     if (successor == voters_.end() || request_.address != member.options().http_address) return {};
     const auto leader = TransferLeadership({member, env_.store, env_.health.peers, clock_},

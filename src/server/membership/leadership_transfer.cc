@@ -33,7 +33,7 @@ const PeerProgress* Furthest(const MemberStatus& status, const model::Cluster& c
     if (peer.id == status.self) continue;  // The leader is in its own list.
     if (peer.is_learner || !peer.is_active) continue;
     if (IsBeingRemoved(cluster, NameOf(cluster, peer.id))) continue;
-    if (best == nullptr || peer.matched > best->matched) best = &peer;
+    if (best == nullptr || IsBetterSuccessor(peer, *best)) best = &peer;
   }
   return best;
 }
@@ -142,6 +142,15 @@ Result<MemberAddress> TransferLeadership(const TransferEnvironment& environment,
                 name + " did not stay leader; " + leader->http + " is now the leader");
   }
   return leader;
+}
+
+bool IsTieBreaker(const store::Store& store, const std::string& http_address) {
+  const auto consensus = store.consensus();
+  if (consensus == nullptr) return false;
+  const auto view = store.view();
+  return std::ranges::any_of(consensus->status().peers, [&](const PeerProgress& peer) {
+    return peer.is_tie_breaker && NameOf(*view->cluster, peer.id) == http_address;
+  });
 }
 
 }  // namespace almanac::server

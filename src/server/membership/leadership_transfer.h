@@ -34,4 +34,7 @@ struct TransferEnvironment {
 [[nodiscard]] Result<MemberAddress> TransferLeadership(const TransferEnvironment& environment,
                                                        const std::string& http_address);
 
+/// Whether the member with this HTTP address is a tie-breaker. Only the leader knows. Never blocks.
+[[nodiscard]] bool IsTieBreaker(const store::Store& store, const std::string& http_address);
+
 }  // namespace almanac::server

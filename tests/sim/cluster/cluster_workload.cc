@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/os/waiting.h"
+#include "raft_loop.h"
 
 namespace almanac::testing::sim {
 namespace {
@@ -101,6 +102,7 @@ void ClusterWorkload::DrawServers() {
     meta.gossip_frequency = seconds(2 + random_.Below(5));
     meta.allow_insecure = true;
     options.trailing_entries = random_.Below(40);
+    meta.tie_breaker = options.trailing_entries % 8 == 0;
     options.clock_skew = hours(static_cast<std::int64_t>(random_.Below(49)) - 24);
     servers_.push_back(std::make_unique<SimServer>(cluster_, std::move(options)));
     servers_.back()->disk_speed().write_max = milliseconds(random_.Below(4));
@@ -231,6 +233,18 @@ void ClusterWorkload::Restart(SimServer& server, Duration later) {
   });
 }
 
+void ClusterWorkload::ClosePort(const SimServer& closed) {
+  for (const auto& server : servers_) {
+    if (!random_.Chance(0.9)) continue;
+    world_.queue().After(Millis(10, 40),
+                         [this, at = server->raft_address(), port = closed.raft_address()] {
+                           const SimReplicas* witness = cluster_.ports.Find(at);
+                           if (const auto loop = witness == nullptr ? nullptr : witness->running())
+                             loop->OnPortClosed(port);
+                         });
+  }
+}
+
 void ClusterWorkload::CrashStep() {
   constexpr std::array<Loss, 3> kLosses = {Loss::kNothing, Loss::kAll, Loss::kTorn};
   for (const auto& server : servers_) {
@@ -242,6 +256,7 @@ void ClusterWorkload::CrashStep() {
       server.Stop();
     } else {
       server.Crash(kLosses[random_.Below(kLosses.size())]);
+      if (random_.Chance(0.5)) ClosePort(server);
     }
     ++counts_.crashes;
     Restart(server, Millis(10, 1500));
@@ -266,12 +281,14 @@ void ClusterWorkload::CutStep() {
   switch (random_.Below(4)) {
     case 0:  // From all other servers; clients still reach it.
       for (const auto& server : servers_) network.CutBoth(one.endpoint(), server->endpoint());
+      if (random_.Chance(0.5)) ClosePort(one);  // A firewall that rejects.
       break;
     case 1:  // One way only.
       network.Cut(one.endpoint(), other.endpoint());
       break;
     case 2:  // Two that both reach the rest.
       network.CutBoth(one.endpoint(), other.endpoint());
+      if (random_.Chance(0.3)) ClosePort(one);
       break;
     default:  // A client from a server.
       network.CutBoth(one.endpoint(), 100 + 1 + random_.Below(clients_.size()));

@@ -75,6 +75,8 @@ class ClusterWorkload {
   void FaultStep();
   void CrashStep();
   void CutStep();
+  /// Most servers find the Raft port of `closed` closed, whether or not it runs.
+  void ClosePort(const SimServer& closed);
   void DiskStep();
   void Restart(SimServer& server, Duration later);
   void Heal();

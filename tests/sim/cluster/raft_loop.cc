@@ -151,6 +151,7 @@ Status RaftLoop::Open() {
   options.snapshot_log_bytes = owner_.options_.snapshot_log_bytes;
   options.trailing_entries = owner_.options_.trailing_entries;
   options.holds_commits_back = true;
+  options.is_tie_breaker = owner_.options_.is_tie_breaker;
   const consensus::raft::RaftCoreEnvironment core{
       *log_,
       *files_.snapshots,
@@ -284,6 +285,10 @@ void RaftLoop::TransferLeadership(RaftId target, consensus::StatusDone done) {
 
 void RaftLoop::SetPeerAddresses(std::map<RaftId, std::string> addresses) {
   peers_ = std::move(addresses);
+}
+
+void RaftLoop::SetTieBreakers(const std::set<RaftId>& members) {
+  Post([members](RaftCore& core) { core.SetTieBreakers(members); });
 }
 
 /// One incarnation of a server as a member.

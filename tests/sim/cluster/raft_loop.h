@@ -36,6 +36,8 @@ class RaftLoop final : public consensus::Consensus, public std::enable_shared_fr
   [[nodiscard]] Status Open();
   /// Completes what waits. Idempotent.
   void Stop();
+  /// The connections with the peer at `address` have closed, and a new one was refused.
+  void OnPortClosed(const std::string& address);
 
   // consensus::Consensus.
   void Propose(std::string payload, consensus::ProposeDone done) override;
@@ -45,6 +47,7 @@ class RaftLoop final : public consensus::Consensus, public std::enable_shared_fr
   void RemoveMember(RaftId id, consensus::StatusDone done) override;
   void TransferLeadership(RaftId target, consensus::StatusDone done) override;
   void SetPeerAddresses(std::map<RaftId, std::string> addresses) override;
+  void SetTieBreakers(const std::set<RaftId>& members) override;
   [[nodiscard]] consensus::Leadership leadership() const override { return status_.leadership; }
   [[nodiscard]] consensus::MemberStatus status() const override { return status_; }
 

@@ -74,6 +74,13 @@ void RaftLoop::Unreachable(RaftId peer) {
   Post([peer](RaftCore& core) { core.OnPeerUnreachable(peer); });
 }
 
+void RaftLoop::OnPortClosed(const std::string& address) {
+  for (const auto& [id, known] : peers_) {
+    if (known != address || id == identity_.self) continue;
+    Post([peer = id](RaftCore& core) { core.OnPeerGone(peer); });
+  }
+}
+
 bool RaftLoop::Admit(const PeerFrame& frame, SimReplicas& sender) {
   // A handshake proves group and id of both ends.
   if (frame.group != identity_.group || frame.to != identity_.self) return false;

@@ -72,6 +72,7 @@ struct ReplicaOptions {
   std::uint64_t snapshot_log_bytes = 16 * 1024;
   std::uint64_t trailing_entries = 20;
   std::uint64_t segment_bytes = kSegmentBytes;
+  bool is_tie_breaker = false;
 };
 
 /// Everything around it; outlives it.

@@ -37,6 +37,7 @@ void AddAnnounced(const ClusterFacts& facts, const std::string& address, boost::
   const auto heard = facts.announced.find(address);
   if (heard == facts.announced.end()) return;
   (*out)["version"] = heard->second.version;
+  if (heard->second.is_tie_breaker) (*out)["tie-breaker"] = true;
   if (const auto expiry = heard->second.certificate_expiry) {
     (*out)["certificate_expires"] = FormatGoTime(*expiry);
   }

@@ -9,6 +9,7 @@
 #include "base/numbers.h"
 #include "http/error_kind.h"
 #include "http/json.h"
+#include "http/json_fields.h"
 #include "http/url.h"
 #include "server/auth/request_origin.h"
 #include "server/membership/peer/membership_json.h"
@@ -197,6 +198,22 @@ Result<std::string> HttpPeerApi::DataNodeReadiness(const std::string& address,
   const auto body = http::ReadFirstJson(answer->body, {});
   if (!body || !body->is_object()) return Fail(ErrorCode::kCorrupt, address + " sent no readiness");
   return http::JsonText(body->as_object(), "reason");
+}
+
+Result<Candidacy> HttpPeerApi::AskCandidacy(const std::string& address,
+                                            const std::set<RaftId>& voters, Deadline deadline) {
+  std::string ids;
+  for (const RaftId id : voters) ids += (ids.empty() ? "" : ",") + std::to_string(id.value());
+  const auto answer = Send(address, Ask{"GET", "/candidacy?voters=" + ids, "", "", 0}, deadline);
+  if (!answer) return tl::unexpected(answer.error());
+  const auto body = http::ParseJsonObject(answer->body);
+  const auto* reaches = http::FindJsonObject(body, "reaches");
+  if (reaches == nullptr) return Fail(ErrorCode::kCorrupt, address + " sent no candidacy");
+  Candidacy candidacy{http::JsonFlag(body, "willing")};
+  for (const RaftId id : voters) {
+    if (http::JsonFlag(*reaches, std::to_string(id.value()))) candidacy.reaches.insert(id);
+  }
+  return candidacy;
 }
 
 Result<MetaIndex> HttpPeerApi::BarrierIndex(const std::string& address, Deadline deadline) {

@@ -41,6 +41,9 @@ class HttpPeerApi final : public PeerApi {
   [[nodiscard]] Result<std::string> DataNodeReadiness(const std::string& address,
                                                       const std::string& node,
                                                       Deadline deadline) override;
+  [[nodiscard]] Result<Candidacy> AskCandidacy(const std::string& address,
+                                               const std::set<RaftId>& voters,
+                                               Deadline deadline) override;
   [[nodiscard]] Status ConfirmRemoval(const std::string& address,
                                       const ConfirmRemovalRequest& request,
                                       Deadline deadline) override;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "base/error.h"
 #include "model/feature_level.h"
 #include "model/origin.h"
+#include "server/failover/handover_check.h"
 #include "server/membership/replica.h"
 
 namespace almanac::server {
@@ -137,6 +139,12 @@ class PeerApi {
                                                               const std::string& /*node*/,
                                                               Deadline /*deadline*/) {
     return Fail(ErrorCode::kUnavailable, "this peer watches no data nodes");
+  }
+  /// GET /candidacy at `address`, which probes `voters`.
+  [[nodiscard]] virtual Result<Candidacy> AskCandidacy(const std::string& /*address*/,
+                                                       const std::set<RaftId>& /*voters*/,
+                                                       Deadline /*deadline*/) {
+    return Fail(ErrorCode::kUnavailable, "this peer probes no voters");
   }
   /// POST /confirm-removal at `address`, following redirects between members. Ok: out, and a
   /// quorum knows durably. kExists: still a member. kNotFound: superseded, not removed. Anything
