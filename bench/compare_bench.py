@@ -35,7 +35,6 @@ class Contender:
     name: str
     kind: type[Meta] | type[Etcd]
     program: str
-    goal: float | None = None   # The least ratio in the first row.
 
 
 @dataclasses.dataclass
@@ -46,6 +45,7 @@ class Row:
     rounds: int
     unit: str = ""   # A time, of which less is better. Empty for a rate.
     groups: int = 0   # etcd has none, and sits out.
+    goal: float | None = None   # The least ratio against etcd.
 
 
 def write_rate(generator: str, connections: int, milliseconds: int, system: System) -> float:
@@ -61,15 +61,16 @@ def write_rate(generator: str, connections: int, milliseconds: int, system: Syst
     return writes / seconds
 
 
-def failover_seconds(system: System) -> float:
+def failover_seconds(strike: signal.Signals, system: System) -> float:
     leader = system.leader()
     pc.wait_for(f"{system.name} takes a write", lambda: system.write(leader, 5))
     began = time.monotonic()
-    system.kill(leader)
+    system.processes[leader].send_signal(strike)
     # An etcd follower passes a write to the dead leader and waits, so the timeout is short.
     pc.wait_for(f"{system.name} fails over",
                 lambda: any(system.write(server, 0.05) for server in SERVERS if server != leader), 30, 0.002)
     seconds = time.monotonic() - began
+    system.kill(leader)
     system.start(leader)
     pc.wait_for(f"{system.name} catches up", lambda: system.index(leader) >= system.index(system.leader()), 30)
     return seconds
@@ -190,10 +191,10 @@ def report(rows: list[Row], contenders: list[Contender]) -> bool:
                 cells.append("failed" if figures.get(other.name) == [] else "")
                 continue
             cells.append(f"{rounded(statistics.median(ratios))} ×")
-            if row is rows[0] and row.part == "writes" and other.goal:
-                verdict = "met" if statistics.median(ratios) >= other.goal else "MISSED"
+            if row.goal and other.kind is Etcd:
+                verdict = "met" if statistics.median(ratios) >= row.goal else "MISSED"
                 goals.append(f"{row.title}, against {other.name}: {cells[-1]}, rounds from {min(ratios):.2f} to "
-                             f"{max(ratios):.2f} (goal >= {other.goal}): {verdict}")
+                             f"{max(ratios):.2f} (goal >= {row.goal}): {verdict}")
         lines.append("| " + " | ".join(cells) + " |")
     print(*lines, sep="\n", flush=True)
     print("", *goals, sep="\n", file=sys.stderr)
@@ -213,7 +214,7 @@ def main() -> None:
         if program is not None and not (os.path.isfile(program) and os.access(program, os.X_OK)):
             parser.error(f"{program} is not a program")
     contenders = [Contender("Almanac", Meta, ours),
-                  Contender(f"etcd {version(options.etcd, '--version')}", Etcd, options.etcd, goal=2)]
+                  Contender(f"etcd {version(options.etcd, '--version')}", Etcd, options.etcd)]
     if options.reference:
         contenders.append(Contender("the reference", Meta, options.reference))
     if options.earlier:
@@ -221,10 +222,13 @@ def main() -> None:
 
     def writes(connections: int, milliseconds: int) -> Callable[[System], float]:
         return functools.partial(write_rate, os.path.join(options.bin, "almanac-bench"), connections, milliseconds)
-    rows = [Row("writes", "writes per second, 256 connections", writes(256, 1500), 9),
+    rows = [Row("writes", "writes per second, 256 connections", writes(256, 1500), 9, goal=2),
             Row("writes", "the same with 100,000 shard groups", writes(256, 1500), 3, groups=100_000),
             Row("writes", "writes per second, one connection", writes(1, 700), 5),
-            Row("failover", "fail-over after the leader is killed", failover_seconds, 5, "s"),
+            Row("failover", "fail-over after the leader is killed",
+                functools.partial(failover_seconds, signal.SIGKILL), 9, "s", goal=7),
+            Row("failover", "fail-over after the leader freezes",
+                functools.partial(failover_seconds, signal.SIGSTOP), 25, "s"),
             Row("watchers", "a change reaches 1,000 watchers of 100 KB", fan_out_milliseconds, 3, "ms", groups=2_400)]
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))

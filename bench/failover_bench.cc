@@ -11,8 +11,10 @@
 #include <string>
 #include <vector>
 
+#include "almanac/meta_client.h"
 #include "base/clock.h"
 #include "base/os/await.h"
+#include "base/os/thread.h"
 #include "bench/benchmarks.h"
 #include "bench/loads.h"
 #include "bench/local_group.h"
@@ -78,17 +80,23 @@ class FailoverBench {
       : options_(options), report_("failover: the gap between acknowledged commands, 3 servers") {}
 
   Status Run() {
-    if (Status done = KillLeaders("default configuration", {}, 1.4, 2.0); !done) return done;
+    if (Status done = KillLeaders("default configuration", {}, 0.15, 2.0); !done) return done;
     // The maximum has no goal there.
     return KillLeaders("election-timeout = 250ms",
                        {{"election-timeout", "\"250ms\""},
                         {"heartbeat-timeout", "\"250ms\""},
                         {"leader-lease-timeout", "\"125ms\""}},
-                       0.4, 0);
+                       0.15, 0);
   }
   [[nodiscard]] int Finish() { return report_.Finish(); }
 
  private:
+  /// Seconds from a kill until a command is acknowledged.
+  struct Gap {
+    double polling = 0;  ///< For a PersistentWriter.
+    double library = 0;  ///< For one call of libalmanac.
+  };
+
   Status KillLeaders(const std::string& what, const testing::MetaSettings& settings,
                      double median_goal, double maximum_goal) {
     auto started = LocalGroup::Start(ProgramBeside("influxd-meta"), kServers, settings);
@@ -96,15 +104,24 @@ class FailoverBench {
     LocalGroup& group = **started;
     if (Status filled = group.Fill(100); !filled) return filled;
     PersistentWriter writer(group, clock_);
+    MetaClientOptions options;
+    options.servers = group.servers().HttpAddresses();
+    options.call_timeout = kPatience;
+    const auto client = MetaClient::Create(std::move(options));
+    if (!client || !(*client)->Open()) return Fail(ErrorCode::kUnavailable, "cannot open a client");
     std::vector<double> gaps;
+    std::vector<double> lags;
     for (int kill = 0; kill < options_.kills; ++kill) {
-      const auto gap = KillOne(group, writer);
+      const auto gap = KillOne(group, writer, **client);
       if (!gap) return tl::unexpected(gap.error());
-      gaps.push_back(*gap);
+      gaps.push_back(gap->polling);
+      lags.push_back(1000 * (gap->library - gap->polling));
     }
     std::ranges::sort(gaps);
+    std::ranges::sort(lags);
     const std::string kills = what + ", " + std::to_string(gaps.size()) + " leaders killed: ";
     report_.AtMost(kills + "median gap", gaps[gaps.size() / 2], median_goal, "s");
+    report_.AtMost(kills + "median extra gap of libalmanac", lags[lags.size() / 2], 100, "ms");
     if (maximum_goal > 0) {
       report_.AtMost(kills + "longest gap", gaps.back(), maximum_goal, "s");
     } else {
@@ -113,16 +130,26 @@ class FailoverBench {
     return KillFollower(what, group, writer);
   }
 
-  Result<double> KillOne(LocalGroup& group, PersistentWriter& writer) {
+  Result<Gap> KillOne(LocalGroup& group, PersistentWriter& writer, MetaClient& client) {
     const auto leader = group.Leader();
     if (!leader) return tl::unexpected(leader.error());
     if (Status before = writer.Write(*leader); !before) return tl::unexpected(before.error());
     const Instant killed = clock_.Now();
     group.servers().server(*leader).Kill();
-    if (Status after = writer.Write((*leader + 1) % kServers); !after) {
-      return tl::unexpected(after.error());
+    Gap gap;
+    Status called;
+    {
+      const Thread caller("library", [&] {
+        const auto created = client.CreateDatabase("kill" + std::to_string(++kills_));
+        if (!created) called = Fail(ErrorCode::kUnavailable, created.error().message);
+        gap.library = Seconds(clock_.Now() - killed);
+      });
+      if (Status after = writer.Write((*leader + 1) % kServers); !after) {
+        return tl::unexpected(after.error());
+      }
+      gap.polling = Seconds(clock_.Now() - killed);
     }
-    const double gap = Seconds(clock_.Now() - killed);
+    if (!called) return tl::unexpected(called.error());
     if (Status back = Revive(group, *leader); !back) return tl::unexpected(back.error());
     return gap;
   }
@@ -170,6 +197,7 @@ class FailoverBench {
   const RunOptions options_;
   const SystemClock clock_;
   Report report_;
+  int kills_ = 0;
 };
 
 }  // namespace

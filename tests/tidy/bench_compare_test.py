@@ -33,7 +33,7 @@ class System:
 
 
 def compare(**hanging_steps):
-    contenders = [Contender(name, System, hanging_steps.get(name, 0), goal=2) for name in ("Almanac", "peer", "other")]
+    contenders = [Contender(name, System, hanging_steps.get(name, 0)) for name in ("Almanac", "peer", "other")]
     with contextlib.redirect_stdout(io.StringIO()) as table, contextlib.redirect_stderr(io.StringIO()):
         is_complete = report([Row("writes", "rate", System.step, 2)], contenders)
     return is_complete, table.getvalue().splitlines()[-1]
