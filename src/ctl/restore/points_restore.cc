@@ -25,6 +25,7 @@
 #include "ctl/restore/shard_ids.h"
 #include "ctl/restore/skipped_copies.h"
 #include "ctl/restore/unrestored_text.h"
+#include "datanode/fan_out.h"
 #include "model/backups/restores.h"
 
 namespace almanac::ctl {
@@ -408,15 +409,19 @@ class PointsRestoreRun {
   void AwaitDataNodes() {
     if (selection_.databases.empty()) return;
     const Deadline deadline = clock_.Now() + kRestoreBarrierPatience;
-    for (const auto& entry : target_.nodes) {
-      const backup::TargetNode& node = entry.second;
-      if (!node.shards || PollUntil(clock_, deadline, kRestoreBarrierInterval, [&] {
-            return client_.KnowsDatabase(node.address, selection_.databases.back().name)
-                .value_or(false);
-          })) {
-        continue;
-      }
-      invocation_.Warn("data node " + node.address + " does not know the restored databases yet");
+    std::vector<std::string> addresses;
+    for (const auto& [id, node] : target_.nodes) {
+      if (node.shards) addresses.push_back(node.address);
+    }
+    const auto warnings = datanode::AskEach(addresses, [&](const std::string& address) {
+      const auto knows = [&] {
+        return client_.KnowsDatabase(address, selection_.databases.back().name).value_or(false);
+      };
+      if (PollUntil(clock_, deadline, kRestoreBarrierInterval, knows)) return std::string();
+      return "data node " + address + " does not know the restored databases yet";
+    });
+    for (const std::string& warning : warnings) {
+      if (!warning.empty()) invocation_.Warn(warning);
     }
   }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "datanode/fan_out.h"
 #include "model/jobs/barrier_database.h"
 #include "model/lookups.h"
 #include "server/census/census_report.h"
@@ -117,12 +118,17 @@ Status NodeProbes::RunBarrierRound(std::vector<model::Node> nodes, const std::st
   const std::string name = model::BarrierDatabaseName(token);
   const Deadline deadline = env_.clock.Now() + kBarrierPatience;
   for (Duration pause = std::chrono::milliseconds(1);; pause *= 2) {
-    std::erase_if(nodes, [&](const model::Node& node) {
+    const auto replies = datanode::AskEach(nodes, [&](const model::Node& node) {
       const auto knows = env_.copies.KnowsDatabase(node.tcp_address, name, stop);
-      if (!knows) return FindDown(node, stop).has_value();
-      if (*knows) installed_[node.id] = created->index;
-      return *knows;
+      if (knows.value_or(false)) return ProbeCode::kOk;
+      return !knows && FindDown(node, stop) ? ProbeCode::kNodeDown : ProbeCode::kNotYet;
     });
+    std::vector<model::Node> behind;
+    for (std::size_t i = 0; i < nodes.size(); ++i) {
+      if (replies[i] == ProbeCode::kOk) installed_[nodes[i].id] = created->index;
+      if (replies[i] == ProbeCode::kNotYet) behind.push_back(nodes[i]);
+    }
+    nodes = std::move(behind);
     if (nodes.empty() || stop.stop_requested() || env_.clock.Now() >= deadline) break;
     pause = std::min<Duration>(pause, kBarrierPollInterval);
     SleepFor(env_.clock, pause);

@@ -296,5 +296,29 @@ TEST(ManyShards, ShareTheirGracesAndListings) {
   });
 }
 
+TEST(SickNodes, TheirTimeoutsDoNotAddUpInABarrier) {
+  const auto time_of_admission = [](unsigned frozen) {
+    Duration took{};
+    testing::sim::InShardWorld(1, 2 + frozen, [&](World& world) {
+      Instant began;
+      world.on_step = [&](const model::AdvanceTask& step) {
+        if (step.to == TaskStep::kCatchUp) took = world.now() - began;
+        if (step.to != TaskStep::kAdmit) return;
+        began = world.now();
+        for (unsigned id = 3; id < 3 + frozen; ++id) {
+          world.node(NodeId(id)).is_up = false;
+          world.node(NodeId(id)).is_frozen = true;
+        }
+      };
+      StartMove(world, world.AddShard({kA}, 10));
+      for (int i = 0; i < 200 && took == Duration(); ++i) world.RunFor(seconds(1));
+      world.on_step = nullptr;
+    });
+    EXPECT_GT(took, seconds(5));
+    return took;
+  };
+  EXPECT_LT(time_of_admission(6), 2 * time_of_admission(1));
+}
+
 }  // namespace
 }  // namespace almanac::server::job_test
