@@ -22,10 +22,15 @@ Result<std::unique_ptr<BackupResponse>> BackupResponse::Request(const Client& cl
                                                                 const std::string& address,
                                                                 ShardId shard, std::int64_t since) {
   namespace dn = wire::data_node;
-  const Instant began = client.clock().Now();
-  auto connection = client.Send(
-      address, dn::kHeaderByte + dn::EncodeRequest(dn::BackupShardRequest{shard, since}));
+  auto connection = client.Dial(address, kSilenceMax);
   if (!connection) return tl::unexpected(connection.error());
+  // The node cannot begin to sleep before it has the request, so the handshakes do not count.
+  const Instant began = client.clock().Now();
+  const Status sent =
+      (*connection)
+          ->Write(dn::kHeaderByte + dn::EncodeRequest(dn::BackupShardRequest{shard, since}),
+                  kSilenceMax);
+  if (!sent) return tl::unexpected(sent.error());
   auto response = std::make_unique<BackupResponse>();
   response->connection_ = std::move(*connection);
   response->subject_ = NameShardOnNode(shard, address);

@@ -11,6 +11,7 @@
 
 #include "base/limits.h"
 #include "datanode/fixed_texts.h"
+#include "datanode/kept_connections.h"
 
 namespace almanac::datanode {
 namespace {
@@ -123,6 +124,12 @@ std::string ShardPath::Directory() const {
   return database + "/" + policy + "/" + std::to_string(id.value()) + "/";
 }
 
+Client Client::ForOneOperation() const {
+  Client client = *this;
+  client.kept_ = std::make_shared<KeptConnections>();
+  return client;
+}
+
 // Retries a TLS handshake that times out, so that a paused node gets the whole `patience`.
 Result<std::unique_ptr<Connection>> Client::Dial(const std::string& address,
                                                  Duration patience) const {
@@ -174,10 +181,17 @@ Result<std::string> Client::Ask(const std::string& address, std::string_view rec
     if (failures == Failures::kExplained) error = dialer_->Explain(error, address, stop_);
     return tl::unexpected(std::move(error));
   };
-  const auto dialed = Dial(address, failures == Failures::kPlain && await ? patience : Duration());
+  const auto type = static_cast<dn::RecordType>(record.front());
+  Result<std::unique_ptr<Connection>> dialed =
+      kept_ ? kept_->Take({address, type}, clock_->Now()) : nullptr;
+  std::string request;
+  if (*dialed == nullptr) {
+    dialed = Dial(address, failures == Failures::kPlain && await ? patience : Duration());
+    request += dn::kHeaderByte;
+  }
   if (!dialed) return dialer_->uses_tls() ? failed(dialed.error()) : tl::unexpected(dialed.error());
   Connection& connection = **dialed;
-  const Status sent = connection.Write(dn::kHeaderByte + std::string(record), kSilenceMax);
+  const Status sent = connection.Write(request.append(record), kSilenceMax);
   if (!sent) return failed(Lost(sent.error()));
 
   std::string head;
@@ -190,12 +204,12 @@ Result<std::string> Client::Ask(const std::string& address, std::string_view rec
   const Deadline deadline = clock_->Now() + patience;
   Status read = ReadUpTo(dn::kRecordHeadBytes, connection, *clock_, deadline, address, &head);
   if (!read) return failed(Lost(read.error()));
-  const auto length = dn::DecodeAnswerHead(head, static_cast<dn::RecordType>(record.front()),
-                                           limits::kDataNodeAnswerBytesMax);
+  const auto length = dn::DecodeAnswerHead(head, type, limits::kDataNodeAnswerBytesMax);
   if (!length) return failed(Annotate(length.error(), address).value());
   std::string message;
   read = ReadUpTo(*length, connection, *clock_, deadline, address, &message);
   if (!read) return tl::unexpected(Lost(read.error()));
+  if (kept_) kept_->Keep({address, type}, std::move(*dialed), clock_->Now());
   return message;
 }
 
@@ -268,8 +282,9 @@ Status Client::Write(const std::string& address, const dn::WriteShardRequest& re
                            WhileAlive(address, patience));
   if (!message) return tl::unexpected(message.error());
   const auto answer = dn::DecodeWriteShardAnswer(*message);
+  if (answer && answer->code == 0) return {};
+  if (kept_) kept_->Close({address, dn::RecordType::kWriteShard});
   if (!answer) return Annotate(answer.error(), address);
-  if (answer->code == 0) return {};
   const auto says = [&](std::string_view text) {
     return answer->message.find(text) != std::string::npos;
   };
@@ -306,9 +321,10 @@ Result<std::optional<tsm::ValueType>> Client::TypeOfField(const std::string& add
                                                           std::string_view measurement,
                                                           std::string_view field) const {
   const dn::MapTypeRequest request{shard, {std::string(measurement)}, std::string(field)};
-  return Ask(address, dn::EncodeRequest(request), kSilenceMax, Failures::kPlain)
-      .and_then(dn::DecodeMapTypeAnswer)
-      .map(FieldTypeOf);
+  const auto answer = Ask(address, dn::EncodeRequest(request), kSilenceMax, Failures::kPlain)
+                          .and_then(dn::DecodeMapTypeAnswer);
+  if (!answer && kept_) kept_->Close({address, dn::RecordType::kMapType});
+  return answer.map(FieldTypeOf);
 }
 
 Result<std::uint64_t> Client::CountIndexedSeries(const std::string& address, ShardId shard,

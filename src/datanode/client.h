@@ -49,6 +49,8 @@ struct ShardPath {
   [[nodiscard]] std::string Directory() const;
 };
 
+class KeptConnections;
+
 /// A cheap, copyable handle that ties a dialer to a stop token. Thread-safe. Every call has a
 /// deadline, and returns kClosed soon after the stop. Errors are those of DataNodeRpc.
 class Client final : public DataNodeRpc {
@@ -57,10 +59,13 @@ class Client final : public DataNodeRpc {
   Client(const Clock& clock, Dialer& dialer, std::stop_token stop = {})
       : clock_(&clock), dialer_(&dialer), stop_(std::move(stop)) {}
 
-  /// A client that obeys `stop` instead of this one's token.
+  /// A client that obeys `stop` instead of this one's token. It keeps no connections.
   [[nodiscard]] Client With(std::stop_token stop) const {
     return {*clock_, *dialer_, std::move(stop)};
   }
+  /// A client whose writes and TypeOfField() reuse their connections, until its last copy ends. A
+  /// call that fails closes its connection.
+  [[nodiscard]] Client ForOneOperation() const;
   [[nodiscard]] const Clock& clock() const { return *clock_; }
   [[nodiscard]] const std::stop_token& stop() const { return stop_; }
 
@@ -117,6 +122,9 @@ class Client final : public DataNodeRpc {
   [[nodiscard]] Result<std::string> TestConnection(const std::string& address,
                                                    const std::string& peer) const;
 
+  /// Connects, and sends nothing.
+  [[nodiscard]] Result<std::unique_ptr<Connection>> Dial(const std::string& address,
+                                                         Duration patience) const;
   /// Connects and sends `request`, which begins with the byte that selects the node's service.
   [[nodiscard]] Result<std::unique_ptr<Connection>> Send(const std::string& address,
                                                          std::string_view request,
@@ -133,8 +141,6 @@ class Client final : public DataNodeRpc {
   /// Waits for the first bytes of a response.
   using Await = std::function<Result<std::size_t>(Connection&, std::span<char>)>;
 
-  [[nodiscard]] Result<std::unique_ptr<Connection>> Dial(const std::string& address,
-                                                         Duration patience) const;
   /// Sends one record, and returns the message of the response. With `await`, `patience` applies to
   /// the connection and to the rest of the response.
   [[nodiscard]] Result<std::string> Ask(const std::string& address, std::string_view record,
@@ -151,6 +157,7 @@ class Client final : public DataNodeRpc {
   const Clock* clock_;
   Dialer* dialer_;
   std::stop_token stop_;
+  std::shared_ptr<KeptConnections> kept_;  ///< Null: each call connects.
 };
 
 }  // namespace almanac::datanode

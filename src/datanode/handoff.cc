@@ -13,6 +13,7 @@
 #include "base/text/base64.h"
 #include "datanode/diagnosis.h"
 #include "datanode/node_statistics.h"
+#include "datanode/page_decoder.h"
 #include "datanode/queue_positions.h"
 
 namespace almanac::datanode {
@@ -156,21 +157,35 @@ HandoffProbe::Page HandoffProbe::GetDebugVars(const std::string& address, bool u
   request.url = UrlOnNode(address, use_tls, "/debug/vars");
   request.deadline = clock_.Now() + patience;
   request.describes_peer = true;
-  request.on_body = [parser](std::string_view piece) { return parser->Add(piece); };
-  return {Get(std::move(request), use_tls, stop), parser, WhyUnauthorized(access_, use_tls)};
+  request.headers.Set("Accept-Encoding", "gzip");
+  const auto decoder =
+      std::make_shared<PageDecoder>([parser](std::string_view text) { return parser->Add(text); });
+  request.on_body = [decoder](std::string_view piece) { return decoder->Add(piece); };
+  Result<http::ClientResponse> response = Get(std::move(request), use_tls, stop);
+  if (response && decoder->is_incomplete()) {
+    response = Fail(ErrorCode::kCorrupt, "the compressed response is truncated");
+  }
+  return {std::move(response), parser, WhyUnauthorized(access_, use_tls)};
 }
 
 Result<http::ClientResponse> HandoffProbe::Get(http::ClientRequest request, bool use_tls,
                                                const std::stop_token& stop) const {
   // An idle connection would count against the node's max-connection-limit.
   request.needs_own_connection = true;
-  auto response = FetchUnlessStopped(sender_, request, stop);
-  if (!response || response->status != 401 || !MaySendPassword(access_, use_tls)) return response;
-
+  std::unique_lock lock(mutex_);
+  const bool is_guarded = guarded_urls_.erase(request.url) > 0;
+  lock.unlock();
+  if (!is_guarded) {
+    auto response = FetchUnlessStopped(sender_, request, stop);
+    if (!response || response->status != 401 || !MaySendPassword(access_, use_tls)) return response;
+  }
   request.headers.Set(
       "Authorization",
       "Basic " + Base64Encode(access_.user + ":" + access_.password, Base64::kStandard));
-  return FetchUnlessStopped(sender_, std::move(request), stop);
+  auto response = FetchUnlessStopped(sender_, request, stop);
+  lock.lock();
+  if (response && response->status == 200) guarded_urls_.insert(request.url);
+  return response;
 }
 
 NodeStatistics HandoffProbe::WithoutEmptyQueues(NodeStatistics statistics,

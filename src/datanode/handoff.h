@@ -11,6 +11,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -162,7 +163,8 @@ class HandoffProbe {
 
   [[nodiscard]] Page GetDebugVars(const std::string& address, bool use_tls, Duration patience,
                                   const std::stop_token& stop) const;
-  /// Repeats the request with the password if the node asks for one.
+  /// Repeats the request with the password if the node asks for one. While the node accepts it,
+  /// later requests for that URL carry it at once, which saves a connection.
   [[nodiscard]] Result<http::ClientResponse> Get(http::ClientRequest request, bool use_tls,
                                                  const std::stop_token& stop) const;
   [[nodiscard]] NodeStatistics WithoutEmptyQueues(NodeStatistics statistics,
@@ -175,6 +177,7 @@ class HandoffProbe {
 
   mutable std::mutex mutex_;
   mutable std::map<std::string, EmptyQueues> empty_;  ///< By HTTP address. Guarded by mutex_.
+  mutable std::set<std::string> guarded_urls_;        ///< Guarded by mutex_.
 };
 
 }  // namespace almanac::datanode

@@ -14,6 +14,7 @@
 #include "datanode/node_statistics.h"
 #include "datanode/queue_positions.h"
 #include "datanode/throttle.h"
+#include "http/gzip.h"
 
 namespace almanac::datanode {
 namespace {
@@ -43,6 +44,7 @@ class ListQueuesTest : public ::testing::Test, public http::Sender {
     const bool is_tls = request.url.starts_with("https://");
     const auto credentials = request.headers.Get("Authorization");
     has_seen_password_ |= credentials.has_value();
+    ++requests_;
     if (on_request_) return on_request_();
     if (is_down_ || (!is_tls && closes_plain_requests_) || (is_tls && !(has_tls_ && is_trusted_))) {
       return done(Fail(ErrorCode::kUnavailable, "no connection"));
@@ -84,6 +86,7 @@ class ListQueuesTest : public ::testing::Test, public http::Sender {
   bool has_seen_password_ = false;
   std::string positions_;
   bool hides_positions_ = false;
+  int requests_ = 0;
   int position_requests_ = 0;
 };
 
@@ -195,6 +198,44 @@ TEST_F(ListQueuesTest, ReadsAPageBeyond64MiBAndFindsWhatFollowsALongLine) {
   EXPECT_EQ(List().queues.size(), 1U);
 }
 
+TEST_F(ListQueuesTest, ReadsACompressedPageInPiecesOfAnySize) {
+  body_ = http::Gzip(body_.insert(2, R"("memstats": ")" + std::string(100'000, 'x') + "\",\n"));
+  for (const std::size_t size : {1U, 7U, 16384U}) {
+    piece_bytes_ = size;
+    EXPECT_EQ(List().queues.size(), 1U) << size;
+  }
+}
+
+TEST_F(ListQueuesTest, NeverTrustsACompressedPageThatIsCutOrDamaged) {
+  const std::string whole = http::Gzip(kDebugVars);
+  for (std::size_t length = 0; length < whole.size(); ++length) {
+    body_ = whole.substr(0, length);
+    ASSERT_NE(List().state, State::kListed) << length;
+  }
+  body_ = whole + "x";
+  EXPECT_NE(List().state, State::kListed);
+  body_ = whole;
+  ++body_[whole.size() - 8];  // The checksum.
+  EXPECT_NE(List().state, State::kListed);
+}
+
+TEST_F(ListQueuesTest, SendsThePasswordAtOnceOnlyWhileTheNodeAcceptsIt) {
+  const HandoffProbe probe(clock_, *this, {false, "admin", "pw"});
+  const auto count_requests = [&] {
+    requests_ = 0;
+    EXPECT_NE(probe.ReadStatistics("d:8086", {}).is_listed(), is_down_);
+    return requests_;
+  };
+  needs_admin_ = true;
+  EXPECT_EQ(count_requests(), 2);
+  EXPECT_EQ(count_requests(), 1);
+  is_down_ = true;
+  count_requests();
+  is_down_ = needs_admin_ = has_seen_password_ = false;
+  EXPECT_EQ(count_requests(), 1);
+  EXPECT_FALSE(has_seen_password_);
+}
+
 TEST_F(ListQueuesTest, NamesTheLimitThatAPageExceeds) {
   piece_bytes_ = 16384;
   std::string shards;
@@ -206,6 +247,8 @@ TEST_F(ListQueuesTest, NamesTheLimitThatAPageExceeds) {
   EXPECT_EQ(queues.state, State::kHidden);
   EXPECT_TRUE(queues.is_too_large);
   EXPECT_NE(queues.reason.find("300000 shards"), std::string::npos) << queues.reason;
+  body_ = http::Gzip(body_);
+  EXPECT_TRUE(List().is_too_large);
 }
 
 TEST_F(ListQueuesTest, FindsTheSchemeAndTellsABadCertificateFromADeadNode) {

@@ -75,6 +75,7 @@ class SlowNode : public ::testing::Test, public Dialer {
   Result<std::unique_ptr<Connection>> Dial(const std::string&, std::stop_token stop) override {
     if (has_tls_ && is_paused_) SleepFor(clock_, seconds(1));
     if (has_tls_ && is_paused_) return Fail(ErrorCode::kUnavailable, "the handshake timed out");
+    if (handshake_time_ > Duration()) SleepFor(clock_, handshake_time_);
     return std::make_unique<Exchange>(*this, std::move(stop));
   }
   [[nodiscard]] bool uses_tls() const override { return has_tls_; }
@@ -157,6 +158,7 @@ class SlowNode : public ::testing::Test, public Dialer {
   bool is_paused_ = false;
   bool is_locked_ = false;
   bool is_disabled_ = false;
+  Duration handshake_time_{};
   Duration latency_{};
   Duration flush_time_{};
   Duration piece_time_ = seconds(1);
@@ -258,6 +260,26 @@ TEST_F(SlowNode, AnUploadFailsIfTheShardOpensWithoutItsFiles) {
 TEST_F(SlowNode, AQuickNodeProvesAFlushWithTwoRequests) {
   EXPECT_TRUE(Prove());
   EXPECT_EQ(backups_, 2);
+}
+
+TEST_F(SlowNode, HandshakesDoNotCountTowardsTheProofOfAFlush) {
+  handshake_time_ = milliseconds(1800);
+  flush_time_ = milliseconds(900);
+  EXPECT_TRUE(Prove());
+  EXPECT_EQ(backups_, 2);
+  flush_time_ = milliseconds(1057);
+  EXPECT_FALSE(Prove());
+}
+
+TEST_F(SlowNode, ALateResponseIsNotTakenForThatOfTheNextWrite) {
+  const Client kept = client_.ForOneOperation();
+  const auto write = [&] { return kept.WriteShard("d", kSlowShard, {}); };
+  latency_ = std::chrono::hours(1);
+  EXPECT_EQ(Run(write).error().code, ErrorCode::kTimeout);
+  latency_ = {};
+  has_copy_ = false;
+  EXPECT_TRUE(Run(write));
+  EXPECT_TRUE(has_copy_);
 }
 
 TEST_F(SlowNode, SlowFlushesAreProvedByTheirFiles) {

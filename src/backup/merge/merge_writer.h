@@ -33,9 +33,10 @@ class MergeWriter {
 
   /// `bytes_per_second` limits the rate of writes to each replica; 0 means no limit.
   /// `misplaced` must outlive the writer.
-  MergeWriter(datanode::Client client, std::string database, const MisplacedPoints& misplaced,
-              std::uint64_t bytes_per_second, GroupCreator create_group)
-      : client_(std::move(client)),
+  MergeWriter(const datanode::Client& client, std::string database,
+              const MisplacedPoints& misplaced, std::uint64_t bytes_per_second,
+              GroupCreator create_group)
+      : client_(client.ForOneOperation()),
         database_(std::move(database)),
         misplaced_(misplaced),
         live_(misplaced.live()),

@@ -10,6 +10,7 @@
 #include "base/text/base64.h"
 #include "credentials/password.h"
 #include "http/form.h"
+#include "http/gzip.h"
 #include "testing/data_node/protocol/debug_vars.h"
 #include "testing/data_node/statements/influxql.h"
 #include "testing/data_node/statements/statement_commands.h"
@@ -216,7 +217,14 @@ void AnswerDebugVars(DataNode& node, http::Exchange& exchange) {
   http::Response response;
   response.status = 200;
   response.headers.Set("Content-Type", "application/json");
-  response.body = http::Body(DebugVarsOf(node));
+  std::string page = DebugVarsOf(node);
+  // A real node compresses the page only on the route that authenticates.
+  if (node.settings().guards_debug_vars &&
+      exchange.request().headers.Get("Accept-Encoding") == "gzip") {
+    response.headers.Set("Content-Encoding", "gzip");
+    page = http::Gzip(page);
+  }
+  response.body = http::Body(std::move(page));
   exchange.Respond(std::move(response));
 }
 

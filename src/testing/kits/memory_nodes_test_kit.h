@@ -195,6 +195,7 @@ struct MemoryNode {
   bool models_uploads = true;           ///< If false, uploaded files have no values in the model.
   std::map<std::uint64_t, int> creations{};  ///< By shard id.
   int incarnation = 0;                       ///< A change closes its idle connections.
+  int connections = 0;                       ///< Those that have carried a request.
   int listings = 0;
   int statistics_reads = 0;
   int reopenings = 0;
@@ -283,11 +284,11 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
     }
     Result<std::size_t> ReadSome(std::span<char> into, Duration) override {
       if (stop_.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
-      if (request_.size() == 1) {
+      if (request_.size() == 1 && sent_ == response_.size()) {
         if (node_.incarnation == incarnation_) return Fail(ErrorCode::kTimeout, "timed out");
         return std::size_t{0};
       }
-      if (!request_.empty()) {
+      if (request_.size() > 1) {
         const std::lock_guard lock(nodes_.mutex_);
         if (node_.is_locked && request_.starts_with("\x02\x07")) {
           return Fail(ErrorCode::kTimeout, "timed out");
@@ -297,7 +298,13 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
           return std::size_t{0};
         }
         is_stream_ = request_[1] == static_cast<char>(dn::RecordType::kBackupShard);
-        response_ = Respond(node_, std::exchange(request_, {}));
+        if (response_.empty()) ++node_.connections;
+        // After the types up to kMapType, the node reads another record without a header byte.
+        const bool reads_on = request_[0] == dn::kHeaderByte &&
+                              request_[1] <= static_cast<char>(dn::RecordType::kMapType);
+        response_ = Respond(node_, request_);
+        request_.resize(reads_on ? 1 : 0);
+        sent_ = 0;
       }
       const std::size_t count = response_.copy(into.data(), into.size(), sent_);
       sent_ += count;

@@ -55,7 +55,7 @@ void ExpectHere(const CallPtr& call, const std::string& address) {
 /// If the leader is not reached, the event names the data node instead of the operator, and the
 /// leader watches the node only from its first announcement on.
 void ExpectAtLeader(const CallPtr& call, const std::string& address) {
-  constexpr std::chrono::seconds kExpectTimeout{1};
+  constexpr std::chrono::seconds kExpectTimeout{2};  // With the handshakes of a distant leader.
   const ApiContext& context = call->context();
   if (context.store.view()->cluster->feature_level() < model::FeatureLevel::kEvents) return;
   if (!http::ParseHostPort(address)) return;

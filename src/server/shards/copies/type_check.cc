@@ -40,8 +40,7 @@ bool TypeCheck::IsConflicting(const ColumnName& column, Side side) {
   const std::string& measurement = entry->first.first;
   const std::string& field = entry->first.second;
   const auto type_on = [&](const std::string& node) {
-    return operation_.client.TypeOfField(node, operation_.shard.id, measurement, field)
-        .value_or(std::nullopt);
+    return client_.TypeOfField(node, shard_, measurement, field).value_or(std::nullopt);
   };
   const std::string& other = nodes_[OtherSide(side)];
   const std::optional<tsm::ValueType> theirs = type_on(other);

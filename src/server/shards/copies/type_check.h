@@ -21,7 +21,9 @@ namespace almanac::server::copies {
 class TypeCheck {
  public:
   TypeCheck(const Operation& operation, const Pair& pair)
-      : operation_(operation), nodes_{pair.source, pair.destination} {}
+      : client_(operation.client.ForOneOperation()),
+        shard_(operation.shard.id),
+        nodes_{pair.source, pair.destination} {}
 
   /// Returns whether the other copy would reject this column of the copy on `side`. Returns false
   /// if a node does not respond; writing the column then reveals the conflict.
@@ -31,7 +33,8 @@ class TypeCheck {
   [[nodiscard]] std::string finding() const;
 
  private:
-  const Operation& operation_;
+  const datanode::Client client_;
+  const ShardId shard_;
   const Both<std::string> nodes_;
   /// By measurement and field.
   std::map<std::pair<std::string, std::string>, bool> is_conflicting_;

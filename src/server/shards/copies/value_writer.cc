@@ -11,15 +11,20 @@ namespace {
 
 // The size of one request.
 constexpr std::uint64_t kWritePointsMax = 5000;
-constexpr std::size_t kWriteBytesMax = 512 << 10;
+constexpr std::size_t kWriteBytesMax = 4 * kWriteBytes;
+/// A request is in memory as points, as a record, and as the bytes to send.
+constexpr std::size_t kCopiesOfWrite = 3;
+/// A grown request may take this part of the time between two checks for deletes.
+constexpr int kWritesPerRecheck = 4;
 
 }  // namespace
 
-bool FillsWrite(const Operation& operation, std::size_t points, std::size_t bytes) {
+bool FillsWrite(const Operation& operation, std::size_t points, std::size_t bytes,
+                std::size_t bytes_max) {
   const std::uint64_t rate = operation.shared.written_values.units_per_second();
   const std::uint64_t points_max =
       rate == 0 ? kWritePointsMax : std::min(kWritePointsMax, rate / 8 + 1);
-  return points >= points_max || bytes >= kWriteBytesMax;
+  return points >= points_max || bytes >= bytes_max;
 }
 
 tl::unexpected<Failure> WriteFailure(const Error& error) {
@@ -67,7 +72,19 @@ Attempt<> ValueWriter::Add(std::int64_t time, std::uint64_t bits, std::string_vi
   if (!point) return ReadFailure(point.error(), Side::kSource);
   bytes_ += point->size();
   points_.push_back(std::move(*point));
-  return FillsWrite(operation_, points_.size(), bytes_) ? Flush() : Attempt<>();
+  return FillsWrite(operation_, points_.size(), bytes_, bytes_max_) ? Flush() : Attempt<>();
+}
+
+// Each request costs a round trip, and with long keys a small one holds few values.
+void ValueWriter::Resize(std::size_t sent_bytes, Duration took) {
+  const Duration time_max = operation_.shared.tuning.recheck_interval / kWritesPerRecheck;
+  if (took > time_max) {
+    bytes_max_ = kWriteBytes;
+    charge_.Release();
+  } else if (2 * took <= time_max && sent_bytes >= bytes_max_ && bytes_max_ < kWriteBytesMax &&
+             operation_.shared.memory.Add(charge_, kCopiesOfWrite * bytes_max_, Need::kBatch)) {
+    bytes_max_ *= 2;
+  }
 }
 
 Attempt<> ValueWriter::Flush() {
@@ -78,9 +95,9 @@ Attempt<> ValueWriter::Flush() {
       return tl::unexpected(Failure{Outcome::kRetry, std::move(why)});
     }
   }
-  bytes_ = 0;
-  Status step =
-      operation_.client.WriteShard(destination_, operation_.shard.id, std::exchange(points_, {}));
+  const Instant began = client_.clock().Now();
+  Status step = client_.WriteShard(destination_, operation_.shard.id, std::exchange(points_, {}));
+  Resize(std::exchange(bytes_, 0), client_.clock().Now() - began);
   if (!step) return WriteFailure(step.error());
   written_ += count;
   operation_.progress.values_written += count;
