@@ -62,16 +62,19 @@ class Gateway:
         if self._redirected != self._node.tcp:
             self.remove()
             _change_route("add", self._to_node, self._node.tcp)
+        self._launch()
+        if not self._redirected:
+            _change_route("add", self._node.tcp, self._listen)
+            self._redirected = self._node.tcp
+
+    def _launch(self, *prefix: str) -> None:
         environment = {name: value for name, value in os.environ.items() if not name.startswith("INFLUXDB_")}
-        command = [self._program, "run", "-config", os.path.join(self._node.root, "influxdb.conf"),
+        command = [*prefix, self._program, "run", "-config", os.path.join(self._node.root, "influxdb.conf"),
                    "-listen", self._listen, "-node", self._to_node, "-metrics", self._metrics]
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             start_new_session=True, env=environment)
         pc.wait_for(f"{self.name} serves its metrics; see {self.log}", self.metrics, 30)
-        if not self._redirected:
-            _change_route("add", self._node.tcp, self._listen)
-            self._redirected = self._node.tcp
 
     def remove(self) -> None:
         if self._redirected:
