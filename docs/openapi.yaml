@@ -467,6 +467,30 @@ paths:
         "410": {$ref: "#/components/responses/Error"}
         "500": {$ref: "#/components/responses/Error"}
         "503": {$ref: "#/components/responses/Unavailable"}
+  /candidacy:
+    get:
+      operationId: reportCandidacy
+      summary: "Between servers: whether this voter could take over from a tie-breaker."
+      x-right: internal
+      parameters:
+        - {name: voters, in: query, description: Raft ids to probe., example: "1,2", schema: {type: string}}
+      responses:
+        "200":
+          description: The result of the probes.
+          headers: *answered
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [willing, reaches]
+                properties:
+                  willing: {type: boolean, description: It is neither a tie-breaker nor stopping.}
+                  reaches: {type: object, description: By raft id., additionalProperties: {type: boolean}}
+                additionalProperties: false
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /expect-data:
     post:
       operationId: expectData
@@ -2153,11 +2177,15 @@ components:
     Leader:
       type: object
       required: [id, addr]
-      properties: {id: {type: integer}, addr: {type: string}}
+      properties:
+        id: {type: integer}
+        addr: {type: string}
+        tie-breaker: {type: boolean, description: Present if the new leader will hand over again.}
       additionalProperties: false
     Announcement:
       type: object
       properties:
+        tie-breaker: {type: boolean}
         tcpAddr: {type: string}
         httpAddr: {type: string}
         httpScheme: {type: string}
@@ -2277,6 +2305,7 @@ components:
               state: {enum: [up, down]}
               version: {type: string}
               certificate_expires: {type: string, description: RFC 3339; absent without TLS.}
+              tie-breaker: {type: boolean, description: Present if the server announces that role.}
         data_nodes:
           type: array
           items:
