@@ -221,6 +221,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
           .random = env.random,
           .version = options.version,
           .scheme = options.scheme,
+          .relay = server::Relay(env.peers, env.clock, options.scheme),
       }) {}
 
 server::HealthSources MetaNode::Parts::HealthFrom() {

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_api
   SOURCES
-    api.cc call.cc caught_up.cc request_id.cc stall_guard.cc streamed_reply.cc
+    api.cc call.cc caught_up.cc relay.cc request_id.cc stall_guard.cc streamed_reply.cc
     access/access_json.cc access/access_table.cc access/admin_removals.cc access/command_guards.cc
     access/routes_user.cc access/user_operation.cc
     metadata/old_tools.cc metadata/routes_backup.cc metadata/routes_browse.cc metadata/routes_events.cc metadata/routes_execute.cc
@@ -19,5 +19,5 @@ almanac_library(server_api
   PRIVATE_DEPS almanac_wire almanac_http_json)
 
 almanac_test(api_test PROGRAM server_tests
-  SOURCES expected_nodes_test.cc routes_test.cc shared_question_test.cc access/user_operation_test.cc shards/shards_json_test.cc
+  SOURCES expected_nodes_test.cc relay_test.cc routes_test.cc shared_question_test.cc access/user_operation_test.cc shards/shards_json_test.cc
   DEPS almanac_server_api)

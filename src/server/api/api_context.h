@@ -15,6 +15,7 @@
 #include "server/announcements/announcement_table.h"
 #include "server/api/access/admin_removals.h"
 #include "server/api/expected_nodes.h"
+#include "server/api/relay.h"
 #include "server/api/shared_question.h"
 #include "server/auth/authenticator.h"
 #include "server/census/inventory.h"
@@ -129,6 +130,7 @@ struct ApiContext {
   Random& random;
   std::string version;  ///< 1.8.11-almanac0.1.0
   std::string scheme;   ///< http or https: this node's own.
+  Relay relay;
   std::shared_ptr<ExpectedNodes> expected_nodes = std::make_shared<ExpectedNodes>();
   std::shared_ptr<AdminRemovals> admin_removals = std::make_shared<AdminRemovals>();
 };

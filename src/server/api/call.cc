@@ -211,7 +211,19 @@ void Call::RedirectToLeader(std::string_view target) {
     Fail(503, "no leader");
     return;
   }
-  std::string location = context_.scheme + "://" + leader.http + std::string(target);
+  RedirectTo(leader.http, target);
+}
+
+void Call::RedirectTo(const std::string& leader, std::string_view target) {
+  if (const auto group = context_.member.group(); group && WantsRelay(request())) {
+    context_.relay.Send(request(), leader, model::GroupIdText(*group),
+                        [call = shared_from_this()](Result<http::Response> response) {
+                          if (!response) return call->Fail(response.error());
+                          call->Send(std::move(*response));
+                        });
+    return;
+  }
+  std::string location = context_.scheme + "://" + leader + std::string(target);
   http::Response response = Start(307, "");
   if (request().method == "GET") {
     response.headers.Set("Content-Type", "text/html; charset=utf-8");

@@ -24,7 +24,7 @@ namespace almanac::server {
 
 /// A request with its middle layers. Shared by whoever will answer it; answered exactly once, from
 /// any thread.
-class Call {
+class Call : public std::enable_shared_from_this<Call> {
  public:
   /// `metaindex`: the Index when the request began.
   Call(const ApiContext& context, std::shared_ptr<http::Exchange> exchange, MetaIndex metaindex);
@@ -65,6 +65,8 @@ class Call {
   void RedirectToLeader() { RedirectToLeader(request().target); }
   /// The same with another path and query.
   void RedirectToLeader(std::string_view target);
+  /// 307 to the member at `leader`, or that member's response if the caller asks for a relay.
+  void RedirectTo(const std::string& leader, std::string_view target);
   /// One more header on the answer.
   void SetHeader(std::string_view name, std::string value);
   /// Whether this server belongs to the group of that id, in the form of the header Almanac-Group.

@@ -20,6 +20,12 @@ void Run(const Once& answer) {
   if (const auto now = std::exchange(*answer, nullptr)) now();
 }
 
+/// No leader has confirmed that this server's state is current.
+void RunUnconfirmed(const CallPtr& call, const Once& answer) {
+  if (*answer != nullptr) call->SetHeader("Almanac-Stale", "true");
+  Run(answer);
+}
+
 void RunWithIndex(const CallPtr& call, MetaIndex index, const Once& answer) {
   if (*answer == nullptr) return;
   if (call->context().store.view()->cluster->index() >= index) return Run(answer);
@@ -33,11 +39,14 @@ void AnswerCaughtUp(const CallPtr& call, std::function<void()> answer) {
   const ApiContext& context = call->context();
   if (context.member.leadership().is_serving) return answer();
   const auto once = std::make_shared<std::function<void()>>(std::move(answer));
-  call->exchange().loop().PostAfter(kPatience, [once] { Run(once); });
+  call->exchange().loop().PostAfter(kPatience, [weak = std::weak_ptr(call), once] {
+    if (const CallPtr waiting = weak.lock()) RunUnconfirmed(waiting, once);
+  });
   context.reads.group_index.Ask([call, once](std::optional<MetaIndex> index) {
-    // Nobody can say: what is here is all there is.
-    call->exchange().loop().Post(
-        [call, once, index] { RunWithIndex(call, index.value_or(MetaIndex()), once); });
+    call->exchange().loop().Post([call, once, index] {
+      if (!index) return RunUnconfirmed(call, once);
+      RunWithIndex(call, *index, once);
+    });
   });
 }
 

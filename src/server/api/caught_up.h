@@ -14,8 +14,8 @@
 namespace almanac::server::routes {
 
 /// Runs `answer`, on the call's loop, once this node has what its group has now. After three
-/// seconds, or where nobody can say how far the group is, it runs with what is here. At once on the
-/// leader. To be called on that loop.
+/// seconds, or where nobody can say how far the group is, it runs with what is here, and the
+/// response gets `Almanac-Stale: true`. At once on the leader. To be called on that loop.
 void AnswerCaughtUp(const CallPtr& call, std::function<void()> answer);
 
 }  // namespace almanac::server::routes

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "credentials/token.h"
+#include "http/relay.h"
 #include "model/lookups.h"
 #include "server/auth/credential_parser.h"
 #include "server/auth/web_pages.h"
@@ -41,7 +42,9 @@ HostCheck HostCheckFor(Right right, bool is_enabled) {
 }  // namespace
 
 void Authenticator::Admit(const http::Request& request, Right right, AdmitDone done) {
-  const auto decide = [this, right, is_local = request.remote_is_loopback,
+  // A follower on this machine may relay for a caller on any other.
+  const bool is_local = request.remote_is_loopback && !request.headers.Get(http::kRelayedForHeader);
+  const auto decide = [this, right, is_local,
                        from = request.remote_address](Result<Principal> principal) {
     if (principal) {
       principal->is_on_this_machine = is_local;

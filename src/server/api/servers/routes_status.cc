@@ -218,8 +218,7 @@ void AnswerStatus(const CallPtr& call, bool asks_nodes, bool is_repeated = false
   if (!is_led()) {
     AskMembers(context.observed.health, &facts.health);
     if (const std::string elsewhere = LeaderElsewhere(facts.health); !elsewhere.empty()) {
-      call->SetHeader("Location", context.scheme + "://" + elsewhere + call->request().target);
-      return call->Empty(307);
+      return call->RedirectTo(elsewhere, call->request().target);
     }
     const auto others_up = static_cast<std::size_t>(std::ranges::count_if(
         facts.health.members, [](const MemberFact& member) { return member.is_up == true; }));
