@@ -1,10 +1,10 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(ctl
-  SOURCES commands/add_meta.cc arguments.cc commands/backup.cc connection/leader_client.cc commands/check_config.cc command_table.cc commands/data_nodes.cc commands/documents.cc commands/events.cc errors.cc commands/health.cc invocation.cc commands/join.cc json_answers.cc lost_quorum.cc
+  SOURCES commands/add_meta.cc arguments.cc commands/backup.cc connection/cluster_route.cc connection/leader_request.cc commands/check_config.cc command_table.cc commands/data_nodes.cc commands/documents.cc commands/events.cc errors.cc commands/health.cc invocation.cc commands/join.cc json_answers.cc lost_quorum.cc
           output/metadata_changes.cc dry_run/plan_data.cc dry_run/plan_meta.cc prompt_input.cc commands/show_config.cc survey.cc wait.cc commands/watch.cc
           commands/leases.cc commands/leave.cc commands/raft.cc commands/remove_meta.cc run.cc commands/shards.cc commands/show.cc commands/show_shards.cc output/table.cc output/terminal_text.cc commands/token.cc
-          commands/transfer_leader.cc command_line/flag_order.cc connection/refusals.cc
+          commands/transfer_leader.cc command_line/flag_order.cc connection/refusals.cc connection/requests.cc
           connection/shard_reader.cc output/spool.cc
           commands/completion.cc dry_run/confirm_loss.cc
           connection/global_flags.cc connection/layers.cc connection/server_choice.cc connection/settings.cc

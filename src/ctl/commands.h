@@ -61,7 +61,7 @@ struct Change {
 enum class Asks : std::uint8_t {
   kMetaNode,         ///< One server of -bind, which is chosen before the command runs.
   kMetaNodeOrAdmin,  ///< The same, or the admin service.
-  kEveryMetaNode,    ///< The command goes through the servers of -bind itself.
+  kEveryMetaNode,    ///< The command calls ChooseServer() itself.
   kNoServer,
 };
 

@@ -14,7 +14,8 @@ namespace {
 
 /// Refusals whose texts are the original's, and the last word there.
 bool IsRecorded(const Invocation& invocation, const Refusal& refusal) {
-  if (refusal.is_clock_ahead) return false;
+  if (refusal.is_clock_ahead || (refusal.status == 401 && invocation.lacks_password()))
+    return false;
   // This refusal is recorded only for a user with a password.
   if (refusal.kind == http::ErrorKind::kNoAdminUser) return invocation.auth() == AuthType::kBasic;
   switch (refusal.status) {
@@ -60,7 +61,7 @@ std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
   const bool is_admin = invocation.uses_admin() && refusal.node == invocation.flags().admin;
   const std::string& line = invocation.command_line();
   const bool is_of_shards = line.substr(0, line.find(' ')).find("shard") != std::string::npos;
-  if (refusal.is_outcome_unknown()) {
+  if (refusal.is_outcome_unknown() || refusal.follows_unknown_outcome) {
     return std::string(kMayHaveBeenDone) +
            invocation.Run("<host:8091>", is_of_shards ? "show-shards" : "show");
   }
@@ -87,6 +88,10 @@ std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
       return "use a meta node that is running: " +
              invocation.Run("<host:8091>", invocation.command_line());
     case 401:
+      if (invocation.lacks_password()) {
+        return "type it on a terminal, set INFLUXD_CTL_PWD, or run: " +
+               invocation.RunHereAs(invocation.Given(kUserFlags) + " -pwd-file <path>", line);
+      }
       return "authenticate: " + invocation.RunHereAs(kByPassword, invocation.command_line());
     case 403:
       return "use a user who may do this: " +

@@ -9,6 +9,7 @@
 #include <array>
 #include <functional>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <ostream>
 #include <span>
@@ -21,6 +22,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "base/os/file_system.h"
+#include "ctl/connection/cluster_route.h"
 #include "ctl/flag_table.h"
 #include "ctl/output/json_object.h"
 #include "http/client/client.h"
@@ -32,7 +34,7 @@ namespace almanac::ctl {
 class LiveLine;
 
 struct GlobalFlags {
-  /// A comma-separated list until ChooseServer() has run; commands see one address.
+  /// A comma-separated list until ChooseServer() has run, and then the server in use.
   std::string bind = "localhost:8091";
   bool bind_tls = false;
   bool insecure = false;
@@ -102,10 +104,14 @@ using FormFields = std::vector<std::pair<std::string, std::string>>;
 /// Adding a member waits for it to catch up (30 s) and for the log; a removal for its steps.
 inline constexpr std::chrono::seconds kRequestPatience{75};
 
+/// The address of a request that any server of the cluster may take. The tool chooses the server,
+/// and waits out an election (connection/leader_request.h).
+inline constexpr const char* kCluster = "<cluster>";
+
 /// A request, and the status that means success.
 struct Question {
   std::string method = "GET";
-  std::string address;  ///< host:port
+  std::string address;  ///< host:port, or kCluster.
   std::string path;
   FormFields form;  ///< Sent with its keys in alphabetical order.
   int expected = 200;
@@ -132,7 +138,29 @@ struct Question {
   /// Runs on the caller's thread about once a second until the response arrives, and may send
   /// other requests. Not together with `on_body`.
   std::function<void()> meanwhile = nullptr;
+
+  /// Waits out an election although `address` names one server. The fields below apply only with
+  /// this one, or with kCluster.
+  bool awaits_leader = false;
+  /// The change has the same effect if it arrives twice.
+  bool is_repeatable = false;
+  /// How long to retry even without a quorum, for a command whose work a short outage must not end.
+  Duration outage_patience{};
+  /// The caller repeats the request itself. A failure only chooses the server for the next one.
+  bool is_poll = false;
+  /// The response of a member without a leader is as good as any other.
+  bool accepts_leaderless = false;
+  /// Any failure of this read, except a refused credential, leads to the next server.
+  bool tries_every_server = false;
+  /// Optional. Whether the body is what a member sends while it has no leader.
+  bool (*is_blank)(std::string_view body) = nullptr;
+
+  /// Whether the request changes nothing.
+  [[nodiscard]] bool is_read() const;
 };
+
+/// Returns `question` as a repeatable request for kCluster.
+[[nodiscard]] Question Repeatable(Question question, Duration outage_patience);
 
 /// What a server answered that is no success.
 struct Refusal {
@@ -151,13 +179,25 @@ struct Refusal {
   bool is_clock_ahead = false;
   /// The response has no error in JSON. With status 404, the server lacks the route.
   bool is_unexplained = false;
+  std::string group = {};      ///< The group id in the response.
+  bool is_leaderless = false;  ///< See IsLeaderless().
+  bool is_redirected = false;  ///< The first server has sent a redirect.
+  /// An earlier attempt may have made the change, and so be the cause of this refusal.
+  bool follows_unknown_outcome = false;
 
+  /// Whether there was no response, and certainly no change.
+  [[nodiscard]] bool is_undelivered() const {
+    return status == 0 && (code == ErrorCode::kUnavailable || code == ErrorCode::kTimeout);
+  }
+  /// Whether a caller that polls should continue.
+  [[nodiscard]] bool is_outage() const { return status == 0 || status == 503; }
   /// Whether the change may have been made.
   [[nodiscard]] bool is_outcome_unknown() const {
     return code == ErrorCode::kUnknownOutcome || kind == http::ErrorKind::kUnknownOutcome;
   }
 };
 using Answer = tl::expected<std::string, Refusal>;
+using Sent = tl::expected<http::ClientResponse, Refusal>;
 
 enum class Output { kText, kJson };
 
@@ -181,19 +221,35 @@ inline constexpr std::string_view kByClusterToken =
 /// One run of the tool. Thread-compatible.
 class Invocation {
  public:
-  Invocation(GlobalFlags flags, AuthType auth, const Environment& environment, http::Client& client)
-      : flags_(std::move(flags)), auth_(auth), environment_(environment), client_(client) {}
+  Invocation(GlobalFlags flags, AuthType auth, const Environment& environment, http::Client& client,
+             ClusterRoute route = {})
+      : flags_(std::move(flags)),
+        auth_(auth),
+        environment_(environment),
+        client_(client),
+        route_(std::move(route)) {}
 
   [[nodiscard]] const GlobalFlags& flags() const { return flags_; }
   [[nodiscard]] AuthType auth() const { return auth_; }
   /// Whether the admin service is asked, and its manners apply (contracts 23).
   [[nodiscard]] bool uses_admin() const { return !flags_.admin.empty(); }
   [[nodiscard]] const Environment& environment() const { return environment_; }
-  /// Another Invocation with the same flags, for use on another thread.
-  [[nodiscard]] Invocation Fork() const { return {flags_, auth_, environment_, client_}; }
+  /// Another Invocation with the same flags and route, for use on another thread. Thread-safe.
+  [[nodiscard]] Invocation Fork() const;
 
   /// Replaces the list of -bind with one of its servers.
-  void UseServer(std::string address) { flags_.bind = std::move(address); }
+  void UseServer(std::string address);
+  void UseRoute(ClusterRoute route);
+  [[nodiscard]] const ClusterRoute& route() const { return route_; }
+  /// `address`, or for kCluster the server in use.
+  [[nodiscard]] std::string ServerAt(std::string_view address) const {
+    return address == kCluster ? flags_.bind : std::string(address);
+  }
+  /// Whether a user was named for basic authentication, and no password.
+  [[nodiscard]] bool lacks_password() const {
+    return auth_ == AuthType::kBasic && !flags_.user.empty() && flags_.password.empty() &&
+           flags_.password_file.empty();
+  }
 
   /// What runs, as it was typed: the command with its flags and arguments.
   void Begin(Output output, std::string command_line) {
@@ -227,8 +283,11 @@ class Invocation {
   /// only where the redirecting server lists the other one as a meta node of its cluster.
   [[nodiscard]] Answer Ask(const Question& question);
   /// The same with its headers. Both retry while the server says that it is starting.
-  [[nodiscard]] tl::expected<http::ClientResponse, Refusal> Send(const Question& question);
+  [[nodiscard]] Sent Send(const Question& question);
+  /// Send() to one server, without a wait for a leader. Reads and updates `route`.
+  [[nodiscard]] Sent SendToServer(const Question& question, ClusterRoute* route);
   [[nodiscard]] Answer Get(const std::string& address, std::string path);
+  /// Waits out an election.
   [[nodiscard]] Answer Post(const std::string& address, std::string path, FormFields form,
                             int expected);
   /// Whether credentials may be shown to `address`: there are none, or the server at `trusted`
@@ -264,21 +323,31 @@ class Invocation {
   [[nodiscard]] bool Confirm(std::string_view question, std::ostream& there);
 
  private:
-  /// One attempt of Send(), with its redirects.
-  [[nodiscard]] tl::expected<http::ClientResponse, Refusal> Attempt(const Question& question,
-                                                                    Deadline deadline);
+  /// One request of a question, before or after a redirect.
+  struct Hop {
+    std::string address;
+    std::string path;
+    Deadline deadline;
+    std::string group = {};
+    bool asks_relay = false;
+    std::optional<Duration> connect_timeout = {};
+  };
+
+  /// One attempt of SendToServer(). Asks for a relay if a redirect does not lead to the leader.
+  [[nodiscard]] Sent Attempt(const Question& question, Deadline deadline, ClusterRoute* route);
+  [[nodiscard]] Sent SendAndFollow(const Question& question, Deadline deadline,
+                                   ClusterRoute* route);
+  /// The result of a response that is not followed.
+  [[nodiscard]] Sent ResultOf(const Question& question, const Hop& hop,
+                              Result<http::ClientResponse> response);
+  /// Asks once for a missing password, on a terminal. True if one was typed.
+  [[nodiscard]] bool AskForPassword();
   [[nodiscard]] http::Service WantedAt(const Question& question, const std::string& address) const;
-  [[nodiscard]] Result<http::ClientResponse> SendOnce(const Question& question,
-                                                      const std::string& address,
-                                                      const std::string& path,
-                                                      const std::string& body, Deadline deadline);
+  [[nodiscard]] Result<http::ClientResponse> SendOnce(const Question& question, const Hop& hop);
   /// SendOnce(). After the first 401, it also tries the verbatim bytes of the credential's file,
   /// and warns of what may be wrong with that file.
   [[nodiscard]] Result<http::ClientResponse> SendAuthorized(const Question& question,
-                                                            const std::string& address,
-                                                            const std::string& path,
-                                                            const std::string& body,
-                                                            Deadline deadline);
+                                                            const Hop& hop);
   [[nodiscard]] Result<std::string> FollowRedirect(const http::ClientResponse& response,
                                                    const std::string& from, Deadline deadline,
                                                    std::string* path);
@@ -293,11 +362,15 @@ class Invocation {
   const AuthType auth_;
   const Environment environment_;
   http::Client& client_;
+  ClusterRoute route_;
+  /// Held by Fork(), and for changes of the server and the route.
+  mutable std::mutex fork_mutex_;
   Output output_ = Output::kText;
   std::string command_line_;
   std::string answer_;
   bool has_waited_in_vain_ = false;  ///< For a starting server; one run waits only once.
   bool has_doubted_file_ = false;    ///< A credential from a file has got a 401.
+  bool has_asked_password_ = false;
   std::ostream nowhere_{nullptr};
 };
 

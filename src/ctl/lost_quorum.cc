@@ -9,8 +9,8 @@
 namespace almanac::ctl {
 
 CommandResult CheckIsLed(Invocation& invocation) {
+  const auto state = AskState(invocation, kCluster);
   const std::string& bind = invocation.flags().bind;
-  const auto state = AskState(invocation, bind);
   if (!state || !state->is_member || !state->leader.empty()) return {};
   std::string up;
   std::string down;

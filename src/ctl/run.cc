@@ -87,7 +87,7 @@ std::string CommandLine(const Command& command, const Arguments& rest) {
 void HintAtRegisteredAddress(const NodeArguments& nodes, const Arguments& arguments,
                              Invocation& invocation, CommandError* error) {
   if (nodes.count == 0) return;
-  const auto survey = Look(invocation, invocation.flags().bind);
+  const auto survey = Look(invocation, kCluster);
   if (!survey) return;
   for (std::size_t i = 0; i < nodes.count; ++i) {
     std::string hint = survey->HintAtPort(arguments[i], nodes.are_meta);
@@ -162,8 +162,8 @@ CommandResult RunChecked(const Command& command, const CommandFlags& flags,
   }
   if (flags.wait == Duration::zero()) return RunChange(command, flags, arguments, invocation);
   const auto witnesses = FindWitnesses(
-      invocation, change.find_server == nullptr ? invocation.flags().bind
-                                                : change.find_server(invocation, flags, arguments));
+      invocation,
+      change.find_server == nullptr ? kCluster : change.find_server(invocation, flags, arguments));
   if (auto done = RunChange(command, flags, arguments, invocation); !done) return done;
   if (!invocation.has_changed()) return {};
   return AwaitEverywhere(invocation, witnesses, flags.wait);

@@ -7,8 +7,10 @@
 #include <utility>
 
 #include "base/text/lists.h"
+#include "base/text/shell_word.h"
 #include "ctl/connection/shard_reader.h"
 #include "datanode/fixed_texts.h"
+#include "http/json_fields.h"
 
 namespace almanac::ctl {
 
@@ -21,12 +23,37 @@ Question ProbeQuestion(const std::string& address, std::string path) {
   return question;
 }
 
+Question NodesQuestion(const std::string& address) {
+  Question question{"GET", address, "/show-cluster", {}};
+  question.awaits_leader = true;
+  question.is_blank = [](std::string_view body) {
+    const auto cluster = ParseCluster(body);
+    return cluster && cluster->meta.empty();
+  };
+  return question;
+}
+
+tl::expected<bool, CommandError> AwaitLeaderAt(Invocation& invocation, const std::string& address) {
+  Question question = ProbeQuestion(address, "/status");
+  question.awaits_leader = true;
+  const Sent sent = invocation.Send(question);
+  if (!sent) return Failed(invocation, sent.error());
+  if (!IsLeaderless(sent->headers)) return !GroupIn(sent->headers).empty();
+  const std::string raft = http::JsonText(http::ParseJsonObject(sent->body), "raftAddr");
+  return tl::unexpected(CommandError{
+      false, address + " is still a member of its cluster, but has no leader, so it cannot leave",
+      "if the other members have a leader, remove it there: " +
+          invocation.Run("<another:8091>", "remove-meta -force -tcpAddr " + ShellWord(raft) + " " +
+                                               ShellWord(address))});
+}
+
 tl::expected<ShownState, Refusal> AskState(Invocation& invocation, const std::string& address,
                                            std::string_view query) {
   const auto body = invocation.Ask(ProbeQuestion(address, "/debug/state" + std::string(query)));
   if (!body) return tl::unexpected(body.error());
   auto state = ParseState(*body);
-  if (!state) return tl::unexpected(Refusal{200, state.error().message, address});
+  if (!state)
+    return tl::unexpected(Refusal{200, state.error().message, invocation.ServerAt(address)});
   return std::move(*state);
 }
 
@@ -127,9 +154,9 @@ std::string WhyNotTheSame(const ShownState& state, const std::string& http_addre
 
 tl::expected<Survey, CommandError> Look(Invocation& invocation, const std::string& address) {
   Survey survey;
-  survey.asked = invocation.uses_admin() ? invocation.flags().admin : address;
-  const auto body =
-      invocation.Get(survey.asked, invocation.uses_admin() ? "/show" : "/show-cluster");
+  const auto body = invocation.uses_admin() ? invocation.Get(invocation.flags().admin, "/show")
+                                            : invocation.Ask(NodesQuestion(address));
+  survey.asked = invocation.uses_admin() ? invocation.flags().admin : invocation.ServerAt(address);
   if (!body) return Failed(invocation, body.error());
   auto cluster = ParseCluster(*body);
   if (!cluster) return OperationError(survey.asked + ": " + cluster.error().message);
@@ -165,16 +192,13 @@ std::string NameShards(const std::vector<std::uint64_t>& ids) {
 
 CommandResult CheckCopiesElsewhere(Invocation& invocation, const std::string& meta,
                                    const std::string& address, std::uint64_t shard) {
-  Question question;
-  question.address = meta;
   // Almanac asks the owners itself, but release 0.1.0 lets the last data node go.
-  question.path = "/show-cluster";
-  if (const auto nodes = invocation.Send(question); nodes && nodes->headers.Get("Almanac-Group")) {
+  if (const auto nodes = invocation.Send(NodesQuestion(meta));
+      nodes && nodes->headers.Get("Almanac-Group")) {
     const auto cluster = ParseCluster(nodes->body);
     if (cluster && (shard != 0 || cluster->data.size() > 1)) return {};
   }
-  question.path = "/show-shards";
-  const auto answer = invocation.Send(question);
+  const auto answer = invocation.Send(Question{"GET", meta, "/show-shards", {}});
   if (!answer) {
     // Who may not ask, or asks a server that has no such page, hears of it from the change itself.
     const int status = answer.error().status;

@@ -24,6 +24,14 @@ inline constexpr std::chrono::seconds kProbePatience{5};
 /// GET `path`, with that patience.
 [[nodiscard]] Question ProbeQuestion(const std::string& address, std::string path);
 
+/// GET /show-cluster, after any election.
+[[nodiscard]] Question NodesQuestion(const std::string& address);
+
+/// For a meta node that has reported no leader: waits out an election, and returns whether the node
+/// is in a cluster. Fails if it is a member and still has no leader.
+[[nodiscard]] tl::expected<bool, CommandError> AwaitLeaderAt(Invocation& invocation,
+                                                             const std::string& address);
+
 /// GET /debug/state of one server.
 [[nodiscard]] tl::expected<ShownState, Refusal> AskState(Invocation& invocation,
                                                          const std::string& address,

@@ -53,11 +53,11 @@ bool HasAnybodyWhoAnswers(const Missing& missing) {
 }  // namespace
 
 std::vector<std::string> FindWitnesses(Invocation& invocation, const std::string& address) {
-  std::vector<std::string> out = {address};
   const auto state = AskState(invocation, address);
+  std::vector<std::string> out = {invocation.ServerAt(address)};
   if (!state) return out;
   for (const ShownMember& member : state->members) {
-    if (member.http_address != address) out.push_back(member.http_address);
+    if (member.http_address != out.front()) out.push_back(member.http_address);
   }
   return out;
 }

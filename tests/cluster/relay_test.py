@@ -98,7 +98,8 @@ class Secured(unittest.TestCase):
     def test_other_requests_get_the_redirect(self):
         for headers in ({}, {"X-Almanac-Relay": "0"}, {**RELAY, "X-Almanac-Relayed-For": "127.0.0.7"},
                         {**RELAY, "User-Agent": "InfluxDB Meta Client"}):
-            self.assertEqual(pc.request(self.follower.http, "GET", "/leases", None, {**kit.bearer(), **headers})[0], 307)
+            status = pc.request(self.follower.http, "GET", "/leases", None, {**kit.bearer(), **headers})[0]
+            self.assertEqual(status, 307)
 
 
 def unread_bytes(node):
@@ -112,7 +113,8 @@ class Open(unittest.TestCase):
     def test_a_relayed_request_is_not_from_this_machine(self):
         with harness.Cluster(1) as cluster:
             address = cluster.form().nodes[0].http
-            self.assertEqual(pc.request(address, "POST", "/remove-meta", "", {"X-Almanac-Relayed-For": "127.0.0.1"})[0], 403)
+            relayed = {"X-Almanac-Relayed-For": "127.0.0.1"}
+            self.assertEqual(pc.request(address, "POST", "/remove-meta", "", relayed)[0], 403)
             self.assertEqual(pc.request(address, "POST", "/remove-meta", "")[0], 409)
 
     def test_a_failure_says_whether_the_request_was_sent(self):

@@ -61,7 +61,7 @@ namespace {
 boost::json::object ReadShardHealth(Invocation& invocation, const CurrentMetadata& metadata,
                                     const std::string& query, const std::string& harm) {
   if (!metadata.is_almanac) return {};
-  const Answer body = invocation.Get(metadata.server, "/shard-health" + query);
+  const Answer body = invocation.Get(metadata.address(), "/shard-health" + query);
   if (!body) {
     if (body.error().status != 404) invocation.Warn(harm + ": " + body.error().message);
     return {};

@@ -38,7 +38,9 @@ void RecordEvent(Invocation& invocation, const std::string& server, const Backup
                                            {"selection", backup::Describe(manifest.selection)}},
                                           204);
   if (!recorded) {
-    invocation.Warn("the cluster did not record the backup: " + recorded.error().message);
+    const std::string verb =
+        recorded.error().is_outcome_unknown() ? "may not have recorded" : "did not record";
+    invocation.Warn("the cluster " + verb + " the backup: " + recorded.error().message);
   }
 }
 
@@ -110,7 +112,7 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
                    << " for " << manifest.name << "\nBacked up to " << options.directory << " in "
                    << FormatGoDuration(elapsed) << ", transferred " << bytes << " bytes"
                    << std::endl;
-  if (metadata.is_almanac) RecordEvent(invocation, metadata.server, summary);
+  if (metadata.is_almanac) RecordEvent(invocation, metadata.address(), summary);
   JsonObject answer;
   answer.Text("path", JoinPath(options.directory, manifest.name))
       .Number("bytes", bytes)

@@ -118,7 +118,7 @@ class AccessRun {
   /// Whether the server lists its databases, and the one that -database names is not among them.
   bool IsDatabaseMissing() {
     if (flags_.database.empty()) return false;
-    const auto body = invocation_.Get(invocation_.flags().bind, "/placement");
+    const auto body = invocation_.Get(kCluster, "/placement");
     if (!body) return false;
     return std::ranges::none_of(http::JsonObjects(http::ParseJsonObject(*body), "databases"),
                                 [&](const boost::json::object& database) {
@@ -130,12 +130,12 @@ class AccessRun {
   /// responds with 404, and one without them with 200.
   Answer AskAbsentRole() {
     const std::string absent(limits::kNameBytesMax + 1, 'x');
-    return invocation_.Get(invocation_.flags().bind, "/role?name=" + absent);
+    return invocation_.Get(kCluster, "/role?name=" + absent);
   }
 
   CommandResult List(const std::string& name) {
     const std::string query = name.empty() ? "" : "?name=" + http::Escape(name);
-    const auto body = invocation_.Get(invocation_.flags().bind, "/" + kind_ + query);
+    const auto body = invocation_.Get(kCluster, "/" + kind_ + query);
     if (!body) return Refused(body.error());
     const Status printed = PrintGrantees(*body, kind_, !name.empty(), invocation_.out());
     if (!printed) return NewError(OperationError(printed.error().message).value());
@@ -216,7 +216,7 @@ class AccessRun {
     boost::json::object request;
     request["action"] = std::string(verb.action);
     request[kind_] = std::move(subject);
-    Question question{"POST", invocation_.flags().bind, "/" + kind_, {}};
+    Question question{"POST", kCluster, "/" + kind_, {}};
     question.body = boost::json::serialize(request);
     const auto response = invocation_.Send(question);
     if (!response && response.error().status == 400 && IsDatabaseMissing()) {

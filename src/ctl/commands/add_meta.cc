@@ -12,8 +12,7 @@ namespace {
 
 CommandResult AddMeta(Invocation& invocation, const CommandFlags& /*flags*/,
                       const Arguments& arguments) {
-  const auto body =
-      invocation.Post(invocation.flags().bind, "/join", {{"addr", arguments[0]}}, 200);
+  const auto body = invocation.Post(kCluster, "/join", {{"addr", arguments[0]}}, 200);
   if (!body) return FailedToAdd(invocation, body.error(), arguments[0], http::Service::kMeta);
   const auto node = ParseNode(*body);
   if (!node) return OperationError(node.error().message);

@@ -69,7 +69,7 @@ std::string SizeCell(const boost::json::object& node) {
 tl::expected<boost::json::object, CommandError> AskCensus(Invocation& invocation,
                                                           const std::string& path,
                                                           std::string_view list) {
-  const auto body = invocation.Get(invocation.flags().bind, path + "?refresh=true");
+  const auto body = invocation.Get(kCluster, path + "?refresh=true");
   if (!body) return Failed(invocation, body.error());
   boost::json::object response = http::ParseJsonObject(*body);
   const boost::json::array* items = http::FindJsonArray(response, list);

@@ -15,7 +15,7 @@ constexpr int kConflict = 409;
 /// The node that the server answers with.
 tl::expected<ShownNode, CommandError> PostForNode(Invocation& invocation, std::string path,
                                                   FormFields form, const std::string& address) {
-  Question question{"POST", invocation.flags().bind, std::move(path), std::move(form), 200};
+  Question question{"POST", kCluster, std::move(path), std::move(form), 200};
   question.always_warns = true;
   const auto body = invocation.Ask(question);
   if (!body) return FailedToAdd(invocation, body.error(), address, http::Service::kDataTcp);
@@ -41,11 +41,11 @@ CommandResult RemoveData(Invocation& invocation, const CommandFlags& flags,
                          const Arguments& arguments) {
   const std::string& address = arguments[0];
   if (!flags.force) {
-    auto checked = CheckCopiesElsewhere(invocation, invocation.flags().bind, address);
+    auto checked = CheckCopiesElsewhere(invocation, kCluster, address);
     if (!checked) return checked;
   }
   const auto removed =
-      PostShardChange(invocation, invocation.flags().bind, "/remove-data",
+      PostShardChange(invocation, kCluster, "/remove-data",
                       {{"addr", address}, {"force", flags.force ? "true" : "false"}});
   if (!removed && removed.error().status == kConflict) {
     return Failed(invocation, removed.error(),
@@ -66,7 +66,7 @@ CommandResult UpdateData(Invocation& invocation, const CommandFlags& /*flags*/,
                          const Arguments& arguments) {
   // One that has lost its files says that it has not joined, and servers, as the original, let it
   // take a second place: one machine would pass for two.
-  const auto survey = Look(invocation, invocation.flags().bind);
+  const auto survey = Look(invocation, kCluster);
   if (survey && survey->FindData(arguments[1]) != nullptr) {
     return OperationError("cannot update data node " + arguments[0] + " to " + arguments[1] + "; " +
                           arguments[1] + " is already part of cluster");

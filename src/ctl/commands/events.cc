@@ -12,10 +12,7 @@
 #include "base/go/go_duration.h"
 #include "base/go/go_time.h"
 #include "base/os/await.h"
-#include "client/cache/snapshot_answer.h"
 #include "ctl/commands/definitions.h"
-#include "ctl/connection/server_choice.h"
-#include "ctl/connection/server_ring.h"
 #include "ctl/output/table.h"
 #include "http/json_fields.h"
 #include "http/url.h"
@@ -55,8 +52,7 @@ class EventReader {
       : invocation_(invocation),
         filter_("&since=" + http::Escape(since) + "&database=" + http::Escape(flags.database) +
                 "&action=" + http::Escape(flags.action)),
-        action_(flags.action),
-        servers_(invocation.flags().bind) {}
+        action_(flags.action) {}
 
   /// Prints everything up to the present.
   [[nodiscard]] CommandResult PrintHistory() {
@@ -84,13 +80,12 @@ class EventReader {
     if (!read && (read.error().status == 401 || read.error().status == 403)) {
       return NewError(Failed(invocation_, read.error()).value());
     }
-    if (events_.empty()) servers_.Advance();
     failures_ = read ? 0 : failures_ + 1;
     if (read) {
       Print({});
       return {};
     }
-    if (failures_ == 2 * std::max<std::size_t>(servers_.size(), 1)) {
+    if (failures_ == 2 * std::max<std::size_t>(invocation_.route().members.size(), 1)) {
       invocation_.Warn("no server responds; last error: " + read.error().node + ": " +
                        read.error().message);
     }
@@ -102,23 +97,16 @@ class EventReader {
  private:
   [[nodiscard]] tl::expected<void, Refusal> Read(Duration wait) {
     Question question;
-    question.address = servers_.current();
+    question.address = kCluster;
+    question.is_poll = wait > Duration::zero();
     question.path = "/events?limit=1000&after=" + std::to_string(after_) +
                     "&wait=" + http::Escape(FormatGoDuration(wait)) + filter_;
     question.patience = kEventsPatience;
     const auto response = invocation_.Send(question);
     if (!response) return tl::unexpected(response.error());
-    if (group_ != model::GroupId{} && client::GroupOf(*response) != group_) {
-      return tl::unexpected(
-          Refusal{200, "the server is not a member of this cluster", servers_.current()});
-    }
     if (!TakePage(response->body)) {
       return tl::unexpected(
-          Refusal{200, "the response is not a page of events", servers_.current()});
-    }
-    group_ = client::GroupOf(*response);
-    if (const std::string_view members = client::MembersOf(*response); !members.empty()) {
-      servers_.SetMembers(SplitServers(members));
+          Refusal{200, "the response is not a page of events", invocation_.flags().bind});
     }
     return {};
   }
@@ -157,8 +145,6 @@ class EventReader {
   Invocation& invocation_;
   const std::string filter_;
   const std::string action_;
-  ServerRing servers_;
-  model::GroupId group_{};
   std::vector<boost::json::object> events_;  ///< Read and not yet printed.
   std::uint64_t after_ = 0;
   bool has_more_ = false;

@@ -35,14 +35,16 @@ CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
                          const Arguments& arguments) {
   if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
   Question question;
-  question.address = invocation.flags().bind;
+  // A single address asks how that server is now, also during an election.
+  question.address = invocation.route().listed.size() > 1 ? kCluster : invocation.flags().bind;
   question.path = "/health";
   question.or_expected = 503;  // The verdict is an answer, whatever it is.
   const auto body = invocation.Ask(question);
   if (!body) return NewError(Failed(invocation, body.error()).value());
   const auto health = ParseHealth(*body);
   if (!health) {
-    return NewError(OperationError(question.address + ": " + health.error().message).value());
+    return NewError(
+        OperationError(invocation.flags().bind + ": " + health.error().message).value());
   }
   invocation.SetAnswer(*body);
   const std::vector<boost::json::object> reasons =

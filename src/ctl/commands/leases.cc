@@ -14,7 +14,7 @@ namespace {
 CommandResult ShowLeases(Invocation& invocation, const CommandFlags& /*flags*/,
                          const Arguments& arguments) {
   if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
-  const auto body = invocation.Get(invocation.flags().bind, "/leases");
+  const auto body = invocation.Get(kCluster, "/leases");
   if (!body) return NewError(Failed(invocation, body.error()).value());
   const auto leases = ParseLeases(*body);
   if (!leases) return NewError(OperationError(leases.error().message).value());

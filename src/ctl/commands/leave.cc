@@ -83,7 +83,10 @@ Left LeaveAsMetaNode(Invocation& invocation, const CommandFlags& flags,
     out << "  * No meta node found.\n";
     return "";
   }
-  if (status->leader.empty()) {
+  tl::expected<bool, CommandError> is_member = true;
+  if (status->leader.empty()) is_member = AwaitLeaderAt(invocation, address);
+  if (!is_member) return PrintFailure(invocation, is_member.error());
+  if (!*is_member) {
     out << "  * Meta node at " << address << " is not part of a cluster\n";
     return "";
   }

@@ -50,11 +50,6 @@ struct MaintenanceFlags {
   }
 };
 
-bool IsTransientStepFailure(const Refusal& refusal) {
-  return (refusal.status == 0 && !refusal.is_wrong_port) || refusal.status == 503 ||
-         refusal.is_outcome_unknown();
-}
-
 /// The texts of the obstacles or the outages in a response.
 std::vector<std::string> TextsIn(const boost::json::object& step, std::string_view key) {
   const std::vector<boost::json::object> items = http::JsonObjects(step, key);
@@ -83,9 +78,7 @@ class MaintenanceRun {
       : invocation_(invocation),
         clock_(invocation.environment().clock),
         flags_(flags),
-        node_(std::move(node)),
-        leader_(invocation,
-                {.patience = kMaintenanceLeaderTimeout, .is_transient = IsTransientStepFailure}) {}
+        node_(std::move(node)) {}
 
   CommandResult Start() {
     const JsonReply before = Send("start", /*is_dry_run=*/true);
@@ -160,8 +153,8 @@ class MaintenanceRun {
                        {"dry-run", is_dry_run ? "true" : "false"}};
     if (action == "end" && is_when_ready) form.emplace_back("when-ready", "true");
     const Answer answer =
-        leader_.Ask({.method = "POST", .address = "", .path = "/maintenance", .form = form});
-    is_leaderless_ = !answer && IsTransientStepFailure(answer.error());
+        invocation_.Ask(Repeatable({"POST", "", "/maintenance", form}, kMaintenanceLeaderTimeout));
+    is_leaderless_ = !answer && answer.error().is_outage() && !answer.error().is_wrong_port;
     if (!answer) {
       const Refusal& refusal = answer.error();
       if ((refusal.status == 400 && refusal.kind != http::ErrorKind::kNoAdminUser) ||
@@ -268,7 +261,6 @@ class MaintenanceRun {
   const Clock& clock_;
   const MaintenanceFlags& flags_;
   const std::string node_;
-  LeaderClient leader_;
   bool is_leaderless_ = false;  ///< The last request failed for lack of a leader.
   /// The last wait ended with obstacles, and the node is not in maintenance.
   bool is_refused_ = false;

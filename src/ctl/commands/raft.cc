@@ -72,8 +72,8 @@ void Print(const std::vector<MemberView>& views, std::ostream& out) {
 CommandResult ShowRaft(Invocation& invocation, const CommandFlags& /*flags*/,
                        const Arguments& arguments) {
   if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  const auto asked = AskState(invocation, kCluster);
   const std::string& bind = invocation.flags().bind;
-  const auto asked = AskState(invocation, bind);
   if (!asked) return NewError(Failed(invocation, asked.error()).value());
   std::vector<MemberView> views;
   for (const ShownMember& member : asked->members) {

@@ -89,7 +89,11 @@ CommandResult RemoveLive(Invocation& invocation, const std::string& address) {
     return OperationError(
         http::DescribeWrongPort(address, http::ServiceOf({200, {}, *body}), http::Service::kMeta));
   }
-  if (status->leader.empty()) return OperationError(address + " is not part of a cluster");
+  if (status->leader.empty()) {
+    const auto is_member = AwaitLeaderAt(invocation, address);
+    if (!is_member) return tl::unexpected(is_member.error());
+    if (!*is_member) return OperationError(address + " is not part of a cluster");
+  }
   if (const auto left = invocation.Post(address, "/leave", {}, 204); !left) {
     return Failed(invocation, left.error());
   }
@@ -99,7 +103,7 @@ CommandResult RemoveLive(Invocation& invocation, const std::string& address) {
 CommandResult RemoveByForce(Invocation& invocation, const CommandFlags& flags,
                             const std::string& address) {
   const auto removed = invocation.Post(
-      invocation.flags().bind, "/remove",
+      kCluster, "/remove",
       {{"force", "true"}, {"httpAddr", address}, {"tcpAddr", flags.tcp_address}}, 204);
   if (!removed) return Failed(invocation, removed.error());
   return {};
@@ -110,7 +114,7 @@ CommandResult CheckByList(Invocation& invocation, const CommandFlags& flags,
                           const std::string& address) {
   const bool has_reader = invocation.environment().has_reader;
   if (!flags.force && !has_reader) return {};
-  const auto state = AskState(invocation, flags.force ? invocation.flags().bind : address);
+  const auto state = AskState(invocation, flags.force ? kCluster : address);
   if (!state || !state->is_member) return {};
   if (flags.force) {
     // Servers go by the HTTP address alone.
@@ -134,7 +138,7 @@ CommandResult RequireRaftAddress(Invocation& invocation, const CommandFlags& fla
   if (!flags.force || !flags.tcp_address.empty() || invocation.uses_admin()) return {};
   const std::string& address = arguments[0];
   std::string raft = "<its Raft address>";
-  const auto survey = Look(invocation, invocation.flags().bind);
+  const auto survey = Look(invocation, kCluster);
   // Without a leader the list of nodes is empty, but the server still knows its members.
   if (survey && survey->state) {
     const auto& members = survey->state->members;

@@ -240,7 +240,7 @@ class RestoreRun {
   tl::expected<MetaIndex, CommandError> Post(std::string path, std::string request) {
     Question question;
     question.method = "POST";
-    question.address = live_.server;
+    question.address = live_.address();
     question.path = std::move(path);
     question.body = std::move(request);
     const std::string check = "the command may have been applied; run the restore again";

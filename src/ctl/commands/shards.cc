@@ -16,8 +16,7 @@ std::uint64_t CheckedShardId(const std::string& checked) {
 }
 
 CommandResult PostChange(Invocation& invocation, std::string path, FormFields form) {
-  const auto body =
-      PostShardChange(invocation, invocation.flags().bind, std::move(path), std::move(form));
+  const auto body = PostShardChange(invocation, kCluster, std::move(path), std::move(form));
   if (!body) return Failed(invocation, body.error());
   return {};
 }
@@ -58,8 +57,7 @@ CommandResult RemoveShard(Invocation& invocation, const CommandFlags& flags,
   const std::string& from = arguments[0];
   const std::string id = std::to_string(CheckedShardId(arguments[1]));
   if (!flags.force) {
-    auto checked = CheckCopiesElsewhere(invocation, invocation.flags().bind, from,
-                                        CheckedShardId(arguments[1]));
+    auto checked = CheckCopiesElsewhere(invocation, kCluster, from, CheckedShardId(arguments[1]));
     if (!checked) return checked;
   }
   // Looked at again there, where all removals are known.
@@ -76,7 +74,7 @@ CommandResult TruncateShards(Invocation& invocation, const CommandFlags& flags,
                              const Arguments& /*arguments*/) {
   const std::string delay = FormatGoDuration(flags.delay);
   const auto truncated = invocation.Ask({.method = "POST",
-                                         .address = invocation.flags().bind,
+                                         .address = kCluster,
                                          .path = "/truncate-shards",
                                          .form = {{"delay", delay}},
                                          .expected = 204,

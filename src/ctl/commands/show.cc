@@ -9,6 +9,7 @@
 #include "ctl/json_answers.h"
 #include "ctl/lost_quorum.h"
 #include "ctl/output/table.h"
+#include "ctl/survey.h"
 
 namespace almanac::ctl {
 namespace {
@@ -30,14 +31,15 @@ CommandResult Show(Invocation& invocation, const CommandFlags& flags, const Argu
   if (flags.verbose && invocation.uses_admin()) {
     return UsageError("-v asks a meta node; use -bind instead of -admin");
   }
-  const std::string& bind = invocation.flags().bind;
   const auto body = invocation.uses_admin() ? invocation.Get(invocation.flags().admin, "/show")
-                                            : invocation.Get(bind, "/show-cluster");
+                                            : invocation.Ask(NodesQuestion(kCluster));
   if (!body) return Failed(invocation, body.error());
   const auto cluster = ParseCluster(*body);
   if (!cluster) return OperationError(cluster.error().message);
   if (cluster->meta.empty() && !invocation.uses_admin()) {
+    const bool was_leaderless = invocation.route().has_waited_in_vain;
     if (auto led = CheckIsLed(invocation); !led) return led;
+    if (was_leaderless) return OperationError(invocation.flags().bind + " had no leader; retry");
   }
   invocation.SetAnswer(*body);
   if (!flags.verbose) {

@@ -214,7 +214,7 @@ CommandResult ShowShards(Invocation& invocation, const CommandFlags& flags,
                       : ShowShardFaults(invocation);
   }
   ShardsPrinter printer(invocation, flags);
-  Question question{"GET", invocation.flags().bind, ShardsPath(flags), {}, 200};
+  Question question{"GET", kCluster, ShardsPath(flags), {}, 200};
   question.on_body = [&printer](std::string_view bytes) { return printer.Take(bytes); };
   const Answer answer = invocation.Ask(question);
   const Status read = printer.Finish();

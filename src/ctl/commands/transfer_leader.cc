@@ -12,8 +12,7 @@ namespace {
 CommandResult TransferLeader(Invocation& invocation, const CommandFlags& /*flags*/,
                              const Arguments& arguments) {
   const std::string to = arguments.empty() ? "" : arguments[0];
-  const auto body =
-      invocation.Post(invocation.flags().bind, "/transfer-leader", {{"addr", to}}, 200);
+  const auto body = invocation.Post(kCluster, "/transfer-leader", {{"addr", to}}, 200);
   if (!body) return NewError(Failed(invocation, body.error()).value());
   const auto leader = ParseNode(*body);
   if (!leader) return NewError(OperationError(leader.error().message).value());

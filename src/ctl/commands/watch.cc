@@ -59,12 +59,14 @@ class Watcher {
   /// An answer that is not older than what is known here; anything else is a failure of the server.
   tl::expected<client::Installed, Refusal> Poll(Duration patience) {
     Question question;
-    question.address = ring_.current();
+    question.address = is_first_ ? kCluster : ring_.current();
+    question.accepts_leaderless = true;
     question.path = "/?index=" + std::to_string(is_first_ ? 0 : cell_.Load()->index().value());
     question.patience = patience;
     question.max_response_bytes = client::kSnapshotBytesMax;
     auto response = invocation_.Send(question);
     if (!response) return tl::unexpected(response.error());
+    if (is_first_) ring_ = ServerRing(invocation_.flags().bind);
     auto answer = client::ParseSnapshot(*response);
     if (!answer) return tl::unexpected(Refusal{200, answer.error().message, ring_.current()});
     const auto installed =
@@ -84,20 +86,24 @@ class Watcher {
   }
 
   /// Servers that live hold a poll for as long as nothing changes.
-  [[nodiscard]] bool IsQuiet(const Refusal& refusal) {
-    if (refusal.code != ErrorCode::kTimeout) return false;
+  [[nodiscard]] Sent PingIfQuiet(const Refusal& refusal) {
+    if (refusal.code != ErrorCode::kTimeout) return tl::unexpected(refusal);
     Question question;
     question.address = ring_.current();
     question.path = "/ping";
     question.or_expected = 204;  // To who shows no credentials.
     question.patience = kPingPatience;
     question.is_probe = true;
-    return invocation_.Ask(question).has_value();
+    return invocation_.Send(question);
   }
 
   /// To the next server; after each round of failures a pause, and once a warning.
   void MoveOn(const Refusal& refusal) {
-    failures_ = IsQuiet(refusal) ? 0 : failures_ + 1;
+    const Sent ping = PingIfQuiet(refusal);
+    failures_ = ping ? 0 : failures_ + 1;
+    has_failed_ = has_failed_ || !ping;
+    // After any failure this may be the only reachable server. With a leader, it misses no change.
+    if (has_failed_ && ping && !VotersIn(ping->headers).empty()) return;
     ring_.SetMembers(servers_.All());
     ring_.Advance();
     const auto round = static_cast<int>(ring_.size());
@@ -136,6 +142,7 @@ class Watcher {
   client::ServerList servers_;  ///< Whom credentials may be shown to.
   ServerRing ring_;
   bool is_first_ = true;
+  bool has_failed_ = false;
   int failures_ = 0;
 };
 

@@ -14,13 +14,14 @@ namespace almanac::ctl {
 namespace {
 
 tl::expected<CurrentMetadata, CommandError> ReadCopyOf(Invocation& invocation,
-                                                       const std::string& server) {
+                                                       const std::string& address) {
   Question question;
-  question.address = server;
+  question.address = address;
   question.path = "/?index=0&consistent=true";
   question.max_response_bytes = client::kSnapshotBytesMax;
   auto response = invocation.Send(question);
   if (!response) return Failed(invocation, response.error());
+  const std::string server = invocation.ServerAt(address);
   auto state = wire::DecodeData(response->body);
   if (!state) {
     return OperationError(server + " did not send cluster metadata: " + state.error().message);
@@ -40,7 +41,7 @@ const model::Node* MetaNodeAt(const model::PublicState& state, const std::string
 
 tl::expected<CurrentMetadata, CommandError> ReadCurrentMetadata(Invocation& invocation) {
   const std::string& bind = invocation.flags().bind;
-  auto copy = ReadCopyOf(invocation, bind);
+  auto copy = ReadCopyOf(invocation, kCluster);
   if (!copy || copy->is_almanac) return copy;
   const auto body = invocation.Get(bind, "/status");
   if (!body) return Failed(invocation, body.error());
@@ -58,7 +59,7 @@ tl::expected<std::string, CommandError> ReadBackupExtras(Invocation& invocation,
                                                          const CurrentMetadata& current) {
   if (!current.is_almanac) return "";
   Question question;
-  question.address = current.server;
+  question.address = current.address();
   question.path = "/backup-extras";
   question.or_expected = 404;
   auto response = invocation.Send(question);

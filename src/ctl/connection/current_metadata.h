@@ -16,10 +16,13 @@ namespace almanac::ctl {
 struct CurrentMetadata {
   std::string bytes;  ///< As the server sent them.
   model::PublicState state;
-  std::string server;  ///< The address to send changes to.
+  std::string server;  ///< The server that was asked.
   bool is_almanac = false;
   /// False if the server is the reference's and knows no leader.
   bool is_confirmed = false;
+
+  /// The address for further requests.
+  [[nodiscard]] std::string address() const { return is_almanac ? kCluster : server; }
 };
 
 /// The encoded extras of a backup (wire/backup_codec.h); empty if the server has none or is older.

@@ -3,7 +3,7 @@
 #include "ctl/connection/server_choice.h"
 
 #include <algorithm>
-#include <chrono>
+#include <cstdint>
 #include <utility>
 
 #include "ctl/survey.h"
@@ -11,9 +11,69 @@
 namespace almanac::ctl {
 namespace {
 
-/// The delay that a frozen server adds to every command. It leaves ample time for a server's first
-/// check of a password.
-constexpr std::chrono::seconds kChoiceTimeout{3};
+/// How well a listed server can take a command, from worst to best.
+enum class ChoiceRank : std::uint8_t { kUnusable, kResponds, kRefusingMember, kMember, kLed };
+
+struct ListedServer {
+  std::string address;
+  Sent status;
+  std::string group = {};
+  ChoiceRank rank = ChoiceRank::kUnusable;
+};
+
+Question ChoiceQuestion(const std::string& address, std::string path) {
+  Question question = ProbeQuestion(address, std::move(path));
+  question.patience = kChoiceTimeout;
+  return question;
+}
+
+ListedServer ProbeListed(Invocation& invocation, const std::string& address, ClusterRoute* route) {
+  ListedServer server{address, invocation.Send(ChoiceQuestion(address, "/status"))};
+  if (server.status) {
+    server.group = GroupIn(server.status->headers);
+    server.rank = server.group.empty() ? ChoiceRank::kResponds : ChoiceRank::kMember;
+    const auto status = ParseStatus(server.status->body);
+    if (status && !status->leader.empty()) server.rank = ChoiceRank::kLed;
+    return server;
+  }
+  const Refusal& refusal = server.status.error();
+  if (refusal.code == ErrorCode::kTimeout) {
+    route->passed_over[address] = invocation.environment().clock.Now();
+  }
+  if (refusal.status == 0 || refusal.is_wrong_port) return server;
+  server.group = refusal.group;
+  server.rank = server.group.empty() ? ChoiceRank::kResponds : ChoiceRank::kRefusingMember;
+  return server;
+}
+
+bool HasListedLeader(Invocation& invocation, const ListedServer& server) {
+  if (server.rank != ChoiceRank::kRefusingMember) return server.rank == ChoiceRank::kLed;
+  // Another cluster has other users, but it tells any caller whether it is ready.
+  Question question = ChoiceQuestion(server.address, "/ready");
+  question.is_anonymous = true;
+  return invocation.Send(question).has_value();
+}
+
+/// Fails if a listed server that the chosen cluster omits is in another cluster with a leader.
+CommandResult CheckOneCluster(Invocation& invocation, const ListedServer& chosen,
+                              const std::vector<ListedServer>& probed, ClusterRoute* route) {
+  if (chosen.rank != ChoiceRank::kLed || chosen.group.empty()) return {};
+  for (const std::string& address : route->listed) {
+    if (std::ranges::count(route->members, address) > 0) continue;
+    const auto known = std::ranges::find(probed, address, &ListedServer::address);
+    const ListedServer other =
+        known == probed.end() ? ProbeListed(invocation, address, route) : *known;
+    if (other.group.empty() || other.group == chosen.group) continue;
+    if (!HasListedLeader(invocation, other)) continue;
+    return NewError(
+        {false,
+         "-bind lists two clusters that both have a leader: " + chosen.address + " is in group " +
+             chosen.group + ", and " + address + " is in group " + other.group,
+         "nothing was done; to compare them, run: " + invocation.Run(chosen.address, "show") +
+             "; " + invocation.Run(address, "show") + "; then see docs/tool.md#two-clusters"});
+  }
+  return {};
+}
 
 }  // namespace
 
@@ -31,28 +91,29 @@ std::vector<std::string> SplitServers(std::string_view list) {
 }
 
 CommandResult ChooseServer(Invocation& invocation) {
-  const std::vector<std::string> servers = SplitServers(invocation.flags().bind);
-  if (servers.size() == 1) {
-    invocation.UseServer(servers[0]);
+  ClusterRoute route;
+  route.listed = SplitServers(invocation.flags().bind);
+  if (route.listed.size() == 1) {
+    invocation.UseServer(route.listed[0]);
+    invocation.UseRoute(std::move(route));
     return {};
   }
-  std::string responding;
+  std::vector<ListedServer> probed;
+  for (const std::string& address : route.listed) {
+    probed.push_back(ProbeListed(invocation, address, &route));
+    if (probed.back().rank == ChoiceRank::kLed) break;
+  }
+  const ListedServer& best = *std::ranges::max_element(probed, {}, &ListedServer::rank);
+  if (best.rank != ChoiceRank::kUnusable) {
+    if (best.status) route.Learn(best.status->headers);
+    CommandResult checked = CheckOneCluster(invocation, best, probed, &route);
+    invocation.UseServer(best.address);
+    invocation.UseRoute(std::move(route));
+    return checked;
+  }
   std::vector<Refusal> failures;
-  for (const std::string& server : servers) {
-    const Answer body = AskStatus(invocation, server, "meta", kChoiceTimeout);
-    if (!body && (body.error().status == 0 || body.error().is_wrong_port)) {
-      failures.push_back(body.error());
-      continue;
-    }
-    const auto status = ParseStatus(body.value_or(""));
-    const bool knows_leader = status && !status->leader.empty();
-    if (responding.empty() || knows_leader) responding = server;
-    if (knows_leader) break;
-  }
-  if (!responding.empty()) {
-    invocation.UseServer(std::move(responding));
-    return {};
-  }
+  failures.reserve(probed.size());
+  for (const ListedServer& server : probed) failures.push_back(server.status.error());
   // A server that is reachable, but not with these TLS settings, gives the most useful advice.
   const auto reachable = std::ranges::find_if(failures, [](const Refusal& refusal) {
     return refusal.found.service != http::Service::kNone;

@@ -6,6 +6,7 @@
 // Layer: ctl.
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,13 +15,17 @@
 
 namespace almanac::ctl {
 
+/// The delay that a frozen server adds to every command. It leaves ample time for a server's first
+/// check of a password.
+inline constexpr std::chrono::seconds kChoiceTimeout{3};
+
 /// The comma-separated items of `list`, without the spaces around them. At least one, which may be
 /// empty.
 [[nodiscard]] std::vector<std::string> SplitServers(std::string_view list);
 
-/// Makes `invocation` use the first listed server that knows a leader, or else the first that
-/// responds. The choice precedes the command, so no change is ever sent to two servers. A single
-/// server is not probed.
+/// Chooses the cluster, and the server for the first request: the first listed one that knows a
+/// leader, or else the first member, or else the first that responds. Fails if the list leads to
+/// two clusters that both have a leader. A single server is not probed.
 [[nodiscard]] CommandResult ChooseServer(Invocation& invocation);
 
 }  // namespace almanac::ctl

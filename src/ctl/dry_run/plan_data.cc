@@ -22,7 +22,7 @@ struct Facts {
 };
 
 tl::expected<Facts, CommandError> Gather(Invocation& invocation) {
-  auto survey = Look(invocation, invocation.flags().bind);
+  auto survey = Look(invocation, kCluster);
   if (!survey) return tl::unexpected(survey.error());
   Facts facts{std::move(*survey), {}};
   if (facts.survey.IsWithoutLeader()) facts.plan.against.push_back(HasNoLeader(facts.survey.asked));
@@ -80,7 +80,7 @@ tl::expected<ShownPreview, CommandError> AskPreview(Invocation& invocation,
   for (const auto& [key, value] : form) {
     path += std::exchange(separator, '&') + key + "=" + http::Escape(value);
   }
-  const auto body = invocation.Get(invocation.flags().bind, path);
+  const auto body = invocation.Get(kCluster, path);
   if (!body) return Failed(invocation, body.error());
   auto preview = ParsePreview(*body);
   if (!preview) return OperationError(preview.error().message);
@@ -263,7 +263,7 @@ PlanResult PlanTruncateShards(Invocation& invocation, const CommandFlags& flags,
     const bool ends_later = end && *end && (*end)->unix_nanos > when.unix_nanos;
     if (ends_later && !is_cut) groups.insert(shard.shard_group_id);
   };
-  const CommandResult visited = VisitShards(invocation, invocation.flags().bind, count);
+  const CommandResult visited = VisitShards(invocation, kCluster, count);
   if (!visited) return tl::unexpected(visited.error());
   facts->plan.would.push_back("end " + Count(groups.size(), "shard group") + " at " +
                               FormatGoTime(when) + "; a group that starts later ends at its start");

@@ -81,6 +81,15 @@ void CheckRemaining(Invocation& invocation, const Survey& survey, const std::str
 Plan PlanToRemove(Invocation& invocation, const Survey& survey, const std::string& address,
                   bool is_forced) {
   Plan plan;
+  // Without a leader the list of nodes is empty.
+  if (survey.IsWithoutLeader()) {
+    plan.against.push_back(is_forced
+                               ? HasNoLeader(survey.asked)
+                               : address +
+                                     " is still a member of its cluster, but has no leader; if the "
+                                     "other members have one, remove it there with -force");
+    return plan;
+  }
   const ShownNode* there = survey.FindMeta(address);
   if (there == nullptr) {
     plan.against.push_back(address + " is not a meta node of this cluster");
@@ -89,7 +98,6 @@ Plan PlanToRemove(Invocation& invocation, const Survey& survey, const std::strin
   plan.would.push_back("remove meta node " + std::to_string(there->id) + " at " + address + "; " +
                        Count(survey.cluster.meta.size() - 1, "meta node") + " would remain");
   plan.would.push_back("make " + address + " delete its Raft state when it learns of the removal");
-  CheckLeader(survey, &plan);
   CheckRemaining(invocation, survey, address, &plan);
   const auto status = Probe(invocation, address, "meta");
   if (!status && !is_forced) {
@@ -102,7 +110,7 @@ Plan PlanToRemove(Invocation& invocation, const Survey& survey, const std::strin
 
 PlanResult PlanAddMeta(Invocation& invocation, const CommandFlags& /*flags*/,
                        const Arguments& arguments) {
-  const auto survey = Look(invocation, invocation.flags().bind);
+  const auto survey = Look(invocation, kCluster);
   if (!survey) return tl::unexpected(survey.error());
   return PlanToAdd(invocation, *survey, arguments[0]);
 }
@@ -111,7 +119,7 @@ PlanResult PlanRemoveMeta(Invocation& invocation, const CommandFlags& flags,
                           const Arguments& arguments) {
   // Without -force the node itself is asked to go, as the command does it.
   const bool asks_itself = !flags.force && !invocation.uses_admin();
-  const auto survey = Look(invocation, asks_itself ? arguments[0] : invocation.flags().bind);
+  const auto survey = Look(invocation, asks_itself ? arguments[0] : kCluster);
   if (!survey) return tl::unexpected(survey.error());
   Plan plan = PlanToRemove(invocation, *survey, arguments[0], flags.force);
   if (flags.force && survey->state) {
@@ -123,7 +131,7 @@ PlanResult PlanRemoveMeta(Invocation& invocation, const CommandFlags& flags,
 
 PlanResult PlanTransferLeader(Invocation& invocation, const CommandFlags& /*flags*/,
                               const Arguments& arguments) {
-  const auto survey = Look(invocation, invocation.flags().bind);
+  const auto survey = Look(invocation, kCluster);
   if (!survey) return tl::unexpected(survey.error());
   if (!survey->state)
     return OperationError(survey->asked +
@@ -192,7 +200,9 @@ PlanResult PlanLeave(Invocation& invocation, const CommandFlags& /*flags*/,
       }
     }
   }
-  if (const auto status = Probe(invocation, meta, "meta"); status && !status->leader.empty()) {
+  if (const auto status = Probe(invocation, meta, "meta");
+      status &&
+      (!status->leader.empty() || AskState(invocation, meta).value_or(ShownState()).is_member)) {
     const auto survey = Look(invocation, meta);
     if (!survey) return tl::unexpected(survey.error());
     const Plan removal = PlanToRemove(invocation, *survey, meta, false);

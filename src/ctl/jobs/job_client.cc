@@ -19,22 +19,20 @@ constexpr std::chrono::seconds kLeaderPatience{15};
 /// A server that does not answer a poll within this time is passed over.
 constexpr std::chrono::seconds kJobPollTimeout{5};
 
-bool IsTransientJobFailure(const Refusal& refusal) {
-  return (refusal.status == 0 && !refusal.is_wrong_port) || refusal.status == 503;
-}
-
 JsonReply ReplyOf(const Invocation& invocation, const Answer& answer) {
   if (!answer) {
     const Refusal& refusal = answer.error();
+    if (refusal.is_outcome_unknown() || refusal.follows_unknown_outcome) {
+      const std::string check =
+          std::string(kMayHaveBeenDone) + invocation.Run("<host:8091>", "jobs");
+      return NewError(Failed(invocation, refusal, check).value());
+    }
     if ((refusal.status == 400 && refusal.kind != http::ErrorKind::kNoAdminUser) ||
         refusal.status == 409 || (refusal.status == 404 && !refusal.is_unexplained)) {
       return NewError(ExplainedError(refusal));
     }
     std::string next;
     if (refusal.status == 404) next = "this server has no shard jobs; upgrade every meta node";
-    if (refusal.is_outcome_unknown()) {
-      next = std::string(kMayHaveBeenDone) + invocation.Run("<host:8091>", "jobs");
-    }
     return NewError(Failed(invocation, refusal, std::move(next)).value());
   }
   boost::json::error_code error;
@@ -53,24 +51,23 @@ bool HasJobEnded(const boost::json::object& job) {
 }  // namespace
 
 bool AdvanceWatch::HasAdvanced(const boost::json::object& job) {
-  const std::uint64_t mark = http::JsonNumber(job, "bytes-advanced") +
-                             http::JsonNumber(job, "shards-done") +
-                             http::JsonNumber(job, "shards-failed");
+  const std::uint64_t mark =
+      http::JsonNumber(job, "bytes-advanced") + http::JsonNumber(job, "values-merged") +
+      http::JsonNumber(job, "shards-done") + http::JsonNumber(job, "shards-failed");
   // A new leader counts the bytes from zero, so the mark can also fall.
   std::uint64_t& last = marks_.try_emplace(http::JsonNumber(job, "id"), mark).first->second;
   return std::exchange(last, mark) != mark;
 }
 
-JobClient::JobClient(Invocation& invocation)
-    : invocation_(invocation),
-      leader_(invocation, {.patience = kLeaderPatience, .is_transient = IsTransientJobFailure}) {}
+JobClient::JobClient(Invocation& invocation) : invocation_(invocation) {}
 
 JsonReply JobClient::Get(const std::string& path) {
-  return ReplyOf(invocation_, leader_.Ask(Question{"GET", "", path, {}}));
+  return ReplyOf(invocation_, invocation_.Ask(Repeatable({"GET", "", path, {}}, kLeaderPatience)));
 }
 
 JsonReply JobClient::Post(const std::string& path, FormFields form) {
-  return ReplyOf(invocation_, leader_.Ask(Question{"POST", "", path, std::move(form)}));
+  return ReplyOf(invocation_,
+                 invocation_.Ask(Repeatable({"POST", "", path, std::move(form)}, kLeaderPatience)));
 }
 
 JsonReply JobClient::GetJob(std::uint64_t id, std::string_view filter, std::size_t limit) {
@@ -128,15 +125,17 @@ JsonReply JobClient::Await(const Watch& watch) {
   const Environment& environment = invocation_.environment();
   const std::string id = std::to_string(watch.job);
   ProgressReport report(invocation_, {.uses_stderr = watch.uses_stderr, .first_line_after = {}});
-  Question question{"GET", "", "/jobs?id=" + id + "&" + watch.query, {}, 200, kJobPollTimeout};
+  Question question{"GET", kCluster, "/jobs?id=" + id + "&" + watch.query,
+                    {},    200,      kJobPollTimeout};
   question.is_probe = true;
+  question.is_poll = true;
   JsonReply job;
   Progress progress{.text = "Job " + id};
   AdvanceWatch advance;
   Instant since = environment.clock.Now();
   const auto poll = [&] {
-    const Answer answer = leader_.Attempt(question);
-    if (!answer && IsTransientJobFailure(answer.error())) {
+    const Answer answer = invocation_.Ask(question);
+    if (!answer && answer.error().is_outage()) {
       progress.activity = "waiting for a leader: " + answer.error().message;
     } else {
       job = ReplyOf(invocation_, answer);

@@ -16,8 +16,8 @@
 #include <boost/json.hpp>
 
 #include "base/strong_id.h"
-#include "ctl/connection/leader_client.h"
 #include "ctl/errors.h"
+#include "ctl/invocation.h"
 #include "http/json_fields.h"
 
 namespace almanac::ctl {
@@ -80,7 +80,6 @@ class JobClient {
 
  private:
   Invocation& invocation_;
-  LeaderClient leader_;
 };
 
 }  // namespace almanac::ctl

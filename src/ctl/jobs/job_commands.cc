@@ -343,8 +343,7 @@ CommandResult RunNodeLabels(JobClient& client, const CommandFlags& flags, const 
   }
   invocation.SetAnswer(boost::json::serialize(*reply));
   if (flags.dry_run || flags.wait == Duration::zero()) return {};
-  return AwaitEverywhere(invocation, FindWitnesses(invocation, invocation.flags().bind),
-                         flags.wait);
+  return AwaitEverywhere(invocation, FindWitnesses(invocation, kCluster), flags.wait);
 }
 
 template <CommandResult (*kRun)(JobClient&, const CommandFlags&, const Arguments&)>

@@ -59,6 +59,7 @@ class ChangeObserver {
     if (is_refused_) return {};
     Question question = ProbeQuestion(change_.address, std::move(path));
     question.waits_for_start = false;
+    question.is_poll = true;
     const Answer answer = invocation_.Ask(question);
     // The reference has no jobs, and a user may lack the right to see them.
     is_refused_ = !answer && answer.error().status / 100 == 4;
@@ -85,6 +86,7 @@ Answer PostShardChange(Invocation& invocation, const std::string& server, std::s
                        FormFields form) {
   Question question{"POST", server, std::move(path), std::move(form), 204, kMovePatience};
   question.always_warns = true;
+  question.awaits_leader = true;
   ChangeObserver observer(invocation, question);
   if (invocation.output() == Output::kText)
     question.meanwhile = [&observer] { observer.Observe(); };

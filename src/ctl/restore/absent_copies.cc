@@ -28,7 +28,7 @@ backup::AbsentCopies ReadAbsentCopies(Invocation& invocation, const CurrentMetad
     }
   });
   Question question;
-  question.address = live.server;
+  question.address = live.address();
   question.path = "/show-shards?verbose=true&failures=true";
   question.on_body = [&reader](std::string_view bytes) {
     reader.Feed(bytes);

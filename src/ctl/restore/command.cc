@@ -222,7 +222,7 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
 /// A server that cannot list the data nodes leaves the flags as they are; the restore reports why.
 CommandFlags WithRestoreTls(Invocation& invocation, const CommandFlags& flags) {
   if (flags.list || flags.data_tls) return flags;
-  const auto cluster = invocation.Ask(ProbeQuestion(invocation.flags().bind, "/show-cluster"))
+  const auto cluster = invocation.Ask(ProbeQuestion(kCluster, "/show-cluster"))
                            .map_error(ErrorOf)
                            .and_then([](const std::string& body) { return ParseCluster(body); });
   return cluster ? WithDetectedDataTls(invocation, flags, cluster->data) : flags;

@@ -16,19 +16,11 @@ constexpr std::chrono::seconds kMergeClaimLifetime{15};
 constexpr std::chrono::seconds kClaimRenewalInterval{2};
 constexpr std::chrono::seconds kClaimRequestTimeout{4};
 
-RetryRule ClaimRetryRule() {
-  return {.patience = kMergeClaimLifetime,
-          .is_transient =
-              [](const Refusal& refusal) { return refusal.status == 0 || refusal.status >= 500; },
-          .is_transient_if_alone = [](const Refusal&) { return true; }};
-}
-
 }  // namespace
 
 MergeClaim::MergeClaim(Invocation& invocation, std::string database)
     : invocation_(invocation),
       renewer_invocation_(invocation.Fork()),
-      leader_(renewer_invocation_, ClaimRetryRule()),
       database_(std::move(database)),
       runner_(SystemRandom().Next() >> 32U) {}
 
@@ -41,12 +33,13 @@ MergeClaim::~MergeClaim() {
   ended_.NotifyAll();
   renewer_.reset();
   // A failure is ignored, because the claim expires.
-  static_cast<void>(leader_.Attempt(Request(Duration::zero())));
+  static_cast<void>(renewer_invocation_.Ask(Request(Duration::zero())));
 }
 
 void MergeClaim::Take() {
-  const Answer answer =
-      LeaderClient(invocation_, ClaimRetryRule()).Ask(Request(kMergeClaimLifetime));
+  Question first = Request(kMergeClaimLifetime);
+  first.is_poll = false;
+  const Answer answer = invocation_.Ask(first);
   // Servers of version 0.4.0 and earlier have no claims.
   if (!answer && answer.error().status == 404) return;
   if (!answer) {
@@ -57,14 +50,17 @@ void MergeClaim::Take() {
 
 Question MergeClaim::Request(Duration hold) const {
   return {.method = "POST",
-          .address = "",
+          .address = kCluster,
           .path = "/merges/claim",
           .form = {{"database", database_},
                    {"runner", std::to_string(runner_)},
                    {"hold", FormatGoDuration(hold)}},
           .expected = 204,
           .patience = kClaimRequestTimeout,
-          .is_probe = true};
+          .is_probe = true,
+          .is_repeatable = true,
+          .outage_patience = kMergeClaimLifetime,
+          .is_poll = true};
 }
 
 void MergeClaim::RenewUntilEnded() {
@@ -74,7 +70,7 @@ void MergeClaim::RenewUntilEnded() {
       !ended_.WaitUntil(lock, clock.Now() + kClaimRenewalInterval, [this] { return has_ended_; })) {
     lock.unlock();
     // After a failure, the next attempt goes to another server.
-    static_cast<void>(leader_.Attempt(Request(kMergeClaimLifetime)));
+    static_cast<void>(renewer_invocation_.Ask(Request(kMergeClaimLifetime)));
     lock.lock();
   }
 }

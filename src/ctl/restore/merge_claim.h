@@ -14,7 +14,7 @@
 
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
-#include "ctl/connection/leader_client.h"
+#include "ctl/invocation.h"
 
 namespace almanac::ctl {
 
@@ -37,7 +37,6 @@ class MergeClaim {
 
   Invocation& invocation_;
   Invocation renewer_invocation_;  ///< For the thread, because an Invocation is not thread-safe.
-  LeaderClient leader_;
   const std::string database_;
   const std::uint64_t runner_;
 

@@ -22,28 +22,16 @@ constexpr std::size_t kRecordedSelectionColumnsMax = 1000;
 
 }  // namespace
 
-MergeClient::MergeClient(Invocation& invocation)
-    : invocation_(invocation),
-      leader_(invocation, {.patience = kMergeLeaderTimeout,
-                           .is_transient =
-                               [](const Refusal& refusal) {
-                                 return refusal.status == 0 || refusal.status >= 500;
-                               },
-                           .is_transient_if_alone =
-                               [this](const Refusal& refusal) {
-                                 return refusal.status != 0 || has_reached_server_;
-                               },
-                           .reports_last_failure = true}) {}
+MergeClient::MergeClient(Invocation& invocation) : invocation_(invocation) {}
 
 MergeClient::Reply<std::string> MergeClient::Ask(const Question& question) {
-  Answer answer = leader_.Ask(question);
+  Answer answer = invocation_.Ask(Repeatable(question, kMergeLeaderTimeout));
   if (!answer) {
     return Failed(invocation_, answer.error(),
                   answer.error().status == 404
                       ? "this server cannot merge a backup; upgrade every meta node"
                       : "");
   }
-  has_reached_server_ = true;
   return std::move(*answer);
 }
 

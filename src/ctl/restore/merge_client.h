@@ -11,8 +11,8 @@
 #include <set>
 #include <string>
 
-#include "ctl/connection/leader_client.h"
 #include "ctl/errors.h"
+#include "ctl/invocation.h"
 #include "model/cluster.h"
 
 namespace almanac::ctl {
@@ -47,8 +47,6 @@ class MergeClient {
   [[nodiscard]] Reply<std::string> Ask(const Question& question);
 
   Invocation& invocation_;
-  LeaderClient leader_;
-  bool has_reached_server_ = false;
 };
 
 }  // namespace almanac::ctl

@@ -22,8 +22,6 @@ constexpr std::chrono::seconds kRestoreLeaderPatience{30};
 constexpr std::chrono::milliseconds kHoldPollInterval{500};
 constexpr int kHeldStatus = 423;
 
-bool IsServerFault(const Refusal& refusal) { return refusal.status == 0 || refusal.status >= 500; }
-
 ShownRestore ParseShownRestore(const boost::json::object& object) {
   ShownRestore restore{http::JsonNumber(object, "id"),
                        http::JsonText(object, "backup"),
@@ -43,15 +41,11 @@ ShownRestore ParseShownRestore(const boost::json::object& object) {
 }  // namespace
 
 RestoreClient::RestoreClient(Invocation& invocation, std::uint64_t runner)
-    : invocation_(invocation),
-      runner_(runner),
-      leader_(invocation,
-              {.patience = kRestoreLeaderPatience,
-               .is_transient = IsServerFault,
-               // Once the restore is open, -bind is known to be right, and its server may return.
-               .is_transient_if_alone =
-                   [this](const Refusal& refusal) { return refusal.status != 0 || id_ != 0; },
-               .reports_last_failure = true}) {}
+    : invocation_(invocation), runner_(runner) {}
+
+Answer RestoreClient::Ask(const Question& question) {
+  return invocation_.Ask(Repeatable(question, kRestoreLeaderPatience));
+}
 
 Answer RestoreClient::Execute(const model::Command& command) {
   Question question;
@@ -63,7 +57,7 @@ Answer RestoreClient::Execute(const model::Command& command) {
     question.is_probe = true;
     question.patience = kRestoreHold / 3;
   }
-  return leader_.Ask(question);
+  return Ask(question);
 }
 
 tl::unexpected<CommandError> RestoreClient::Refused(const Refusal& refusal) const {
@@ -77,7 +71,7 @@ tl::unexpected<CommandError> RestoreClient::Refused(const Refusal& refusal) cons
 RestoreClient::Reply<std::vector<ShownRestore>> RestoreClient::List() {
   Question question;
   question.path = "/restores";
-  const Answer answer = leader_.Ask(question);
+  const Answer answer = Ask(question);
   if (!answer && answer.error().status == 404) {
     return Failed(invocation_, answer.error(),
                   "this server cannot restore points; upgrade every meta node");
@@ -94,7 +88,7 @@ RestoreClient::Reply<std::vector<ShownRestore>> RestoreClient::List() {
 RestoreClient::Reply<ShownRestore> RestoreClient::Show(std::uint64_t id) {
   Question question;
   question.path = "/restores?id=" + std::to_string(id);
-  const Answer answer = leader_.Ask(question);
+  const Answer answer = Ask(question);
   if (!answer) return Refused(answer.error());
   ShownRestore restore = ParseShownRestore(http::ParseJsonObject(*answer));
   if (restore.id != id) return OperationError("the response does not describe the restore");
@@ -104,7 +98,7 @@ RestoreClient::Reply<ShownRestore> RestoreClient::Show(std::uint64_t id) {
 RestoreClient::Reply<model::PublicState> RestoreClient::ReadMetadata() {
   Question question;
   question.path = "/?index=0&consistent=true";
-  const Answer answer = leader_.Ask(question);
+  const Answer answer = Ask(question);
   if (!answer) return Refused(answer.error());
   auto state = wire::DecodeData(*answer);
   if (!state) return OperationError("the response is not metadata: " + state.error().message);
@@ -112,7 +106,7 @@ RestoreClient::Reply<model::PublicState> RestoreClient::ReadMetadata() {
 }
 
 RestoreClient::Reply<std::vector<model::Grantee>> RestoreClient::ReadRoles() {
-  const Answer answer = leader_.Ask({"GET", "", "/backup-extras", {}});
+  const Answer answer = Ask({"GET", "", "/backup-extras", {}});
   if (!answer) return Refused(answer.error());
   auto extras = wire::DecodeBackupExtras(*answer);
   if (!extras) return OperationError("the response has no roles: " + extras.error().message);
@@ -125,7 +119,7 @@ RestoreClient::Reply<std::vector<model::Grantee>> RestoreClient::ReadRoles() {
 RestoreClient::Reply<std::string> RestoreClient::Post(std::string path, std::string body) {
   Question question{"POST", "", std::move(path), {}};
   question.body = std::move(body);
-  Answer answer = leader_.Ask(question);
+  Answer answer = Ask(question);
   if (!answer) return Refused(answer.error());
   return std::move(*answer);
 }
@@ -143,7 +137,7 @@ RestoreClient::Reply<std::string> RestoreClient::Acquire(const model::Command& c
                                 }));
   }
   if (!answer) return Refused(answer.error());
-  held_until_ = leader_.sent_at() + kRestoreHold;
+  held_until_ = invocation_.route().sent_at + kRestoreHold;
   return std::move(*answer);
 }
 
@@ -196,7 +190,7 @@ CommandResult RestoreClient::Renew() {
   const Answer answer =
       Execute(model::HoldRestore{id_, runner_, Duration(kRestoreHold).count(), true});
   if (!answer) return Refused(answer.error());
-  held_until_ = leader_.sent_at() + kRestoreHold;
+  held_until_ = invocation_.route().sent_at + kRestoreHold;
   return {};
 }
 

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "backup/restore/unrestored_items.h"
-#include "ctl/connection/leader_client.h"
 #include "ctl/errors.h"
+#include "ctl/invocation.h"
 #include "model/cluster.h"
 #include "model/commands.h"
 
@@ -71,6 +71,7 @@ class RestoreClient {
   [[nodiscard]] Deadline held_until() const { return held_until_; }
 
  private:
+  [[nodiscard]] Answer Ask(const Question& question);
   [[nodiscard]] Answer Execute(const model::Command& command);
   [[nodiscard]] Reply<std::string> Post(std::string path, std::string body);
   /// Executes a command that takes the hold.
@@ -80,7 +81,6 @@ class RestoreClient {
   Invocation& invocation_;
   const std::uint64_t runner_;
   std::uint64_t id_ = 0;
-  LeaderClient leader_;
   Deadline held_until_;
 };
 

@@ -6,11 +6,9 @@
 #include <array>
 #include <ostream>
 #include <utility>
-#include <vector>
 
 #include <boost/json.hpp>
 
-#include "base/os/await.h"
 #include "ctl/connection/server_choice.h"
 #include "ctl/output/table.h"
 #include "ctl/status/screen.h"
@@ -28,7 +26,6 @@ constexpr int kExitUnknown = 3;
 constexpr std::chrono::seconds kStatusPatience{20};
 /// For the followers of a failed leader to elect another, or to find that they cannot.
 constexpr std::chrono::seconds kStatusRetrySpan{15};
-constexpr std::chrono::milliseconds kStatusRetryPause{250};
 constexpr std::size_t kStatusBytesMax = 16 * limits::kMiB;
 
 struct ClusterVerdict {
@@ -36,121 +33,30 @@ struct ClusterVerdict {
   int exit_status = 0;
 };
 
-/// Asks the servers of -bind and the members that they name, until one gives a verdict.
-class VerdictSearch {
- public:
-  VerdictSearch(Invocation& invocation, const std::vector<std::string>& listed)
-      : invocation_(invocation), servers_{invocation.flags().bind} {
-    for (const std::string& server : listed) Add(server);
+tl::expected<ClusterVerdict, CommandError> AskVerdict(Invocation& invocation) {
+  Question question{"GET", kCluster, "/cluster-status", {}, 200, kStatusPatience};
+  question.waits_for_start = false;
+  question.max_response_bytes = kStatusBytesMax;
+  question.outage_patience = kStatusRetrySpan;
+  question.accepts_leaderless = true;
+  question.tries_every_server = true;
+  const Answer answer = invocation.Ask(question);
+  if (!answer) return NewError(Failed(invocation, answer.error()).value());
+  boost::json::object body = http::ParseJsonObject(*answer);
+  const auto* const verdict = std::ranges::find(kClusterVerdicts, http::JsonText(body, "verdict"));
+  if (verdict != kClusterVerdicts.end() && http::FindJsonArray(body, "reasons") != nullptr) {
+    return ClusterVerdict{std::move(body), static_cast<int>(verdict - kClusterVerdicts.begin())};
   }
-
-  [[nodiscard]] tl::expected<ClusterVerdict, CommandError> Run() {
-    const Clock& clock = invocation_.environment().clock;
-    const Duration timeout = invocation_.flags().timeout;
-    // Each server gets one chance, however long a frozen one takes.
-    if (!AskEach(Deadline::max())) {
-      const Duration span = timeout > Duration::zero() ? timeout : Duration(kStatusRetrySpan);
-      const Deadline deadline = clock.Now() + span;
-      static_cast<void>(
-          PollUntil(clock, deadline, kStatusRetryPause, [&] { return AskEach(deadline); }));
-    }
-    if (found_.exit_status != kExitUnknown) return std::move(found_);
-    CommandError error = NewError(Failed(invocation_, failures_.front()).value()).value();
-    for (std::size_t i = 1; i < failures_.size(); ++i) {
-      error.message += "; " + failures_[i].node + ": " + failures_[i].message;
-    }
-    return tl::unexpected(std::move(error));
-  }
-
- private:
-  /// False if another round may have a better result.
-  bool AskEach(Deadline deadline) {
-    bool is_transient = false;
-    // NOLINTNEXTLINE(modernize-loop-convert): LearnMembers() extends the list.
-    for (std::size_t i = 0; i < servers_.size(); ++i) {
-      if (invocation_.environment().clock.Now() >= deadline) return true;
-      const std::string server = servers_[i];
-      if (HasTimedOut(server)) continue;
-      auto verdict = Ask(server);
-      if (verdict) {
-        found_ = std::move(*verdict);
-        invocation_.UseServer(server);
-        return true;
-      }
-      const Refusal& refusal = verdict.error();
-      if (refusal.status == 401 || refusal.status == 403) {
-        failures_ = {refusal};
-        return true;
-      }
-      Note(refusal);
-      const bool is_frozen = refusal.code == ErrorCode::kTimeout && refusal.node == server;
-      const bool is_member = !is_frozen && LearnMembers(server);
-      const bool lacks_leader =
-          (refusal.status == 0 || refusal.status == 503) && (is_member || refusal.node != server);
-      is_transient = is_transient || lacks_leader || refusal.kind == http::ErrorKind::kStarting;
-    }
-    return !is_transient;
-  }
-
-  [[nodiscard]] tl::expected<ClusterVerdict, Refusal> Ask(const std::string& server) {
-    Question question{"GET", server, "/cluster-status", {}, 200, kStatusPatience};
-    question.waits_for_start = false;
-    question.max_response_bytes = kStatusBytesMax;
-    const Answer answer = invocation_.Ask(question);
-    if (!answer) return tl::unexpected(answer.error());
-    boost::json::object body = http::ParseJsonObject(*answer);
-    const auto* const verdict =
-        std::ranges::find(kClusterVerdicts, http::JsonText(body, "verdict"));
-    if (verdict != kClusterVerdicts.end() && http::FindJsonArray(body, "reasons") != nullptr) {
-      return ClusterVerdict{std::move(body), static_cast<int>(verdict - kClusterVerdicts.begin())};
-    }
-    return tl::unexpected(
-        Refusal{200, "the response is not a cluster's status" + QuotedStart(*answer), server});
-  }
-
-  /// False if `server` names none.
-  bool LearnMembers(const std::string& server) {
-    Question question = ProbeQuestion(server, "/debug/state");
-    question.waits_for_start = false;
-    const auto state = ParseState(invocation_.Ask(question).value_or(""));
-    if (!state) return false;
-    for (const ShownMember& member : state->members) Add(member.http_address);
-    return !state->members.empty();
-  }
-
-  void Add(const std::string& server) {
-    if (!server.empty() && std::ranges::find(servers_, server) == servers_.end()) {
-      servers_.push_back(server);
-    }
-  }
-
-  [[nodiscard]] bool HasTimedOut(const std::string& server) const {
-    const auto known = std::ranges::find(failures_, server, &Refusal::node);
-    return known != failures_.end() && known->code == ErrorCode::kTimeout;
-  }
-
-  /// Keeps the latest failure of each node.
-  void Note(const Refusal& refusal) {
-    const auto known = std::ranges::find(failures_, refusal.node, &Refusal::node);
-    if (known == failures_.end()) {
-      failures_.push_back(refusal);
-    } else {
-      *known = refusal;
-    }
-  }
-
-  Invocation& invocation_;
-  std::vector<std::string> servers_;
-  std::vector<Refusal> failures_;
-  ClusterVerdict found_{{}, kExitUnknown};
-};
+  const Refusal odd{200, "the response is not a cluster's status" + QuotedStart(*answer),
+                    invocation.flags().bind};
+  return NewError(Failed(invocation, odd).value());
+}
 
 CommandResult ShowStatus(Invocation& invocation, const CommandFlags& flags,
                          const Arguments& arguments) {
   if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
-  const std::vector<std::string> listed = SplitServers(invocation.flags().bind);
   if (auto chosen = ChooseServer(invocation); !chosen) return chosen;
-  const auto verdict = VerdictSearch(invocation, listed).Run();
+  const auto verdict = AskVerdict(invocation);
   if (!verdict) return tl::unexpected(verdict.error());
   invocation.SetAnswer(boost::json::serialize(verdict->body));
   PrintStatusScreen(

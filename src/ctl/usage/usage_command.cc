@@ -23,7 +23,7 @@ namespace almanac::ctl {
 namespace {
 
 CommandResult ListClusterUsage(Invocation& invocation) {
-  const Answer body = invocation.Get(invocation.flags().bind, "/usage?refresh=true");
+  const Answer body = invocation.Get(kCluster, "/usage?refresh=true");
   if (!body) return Failed(invocation, body.error());
   const boost::json::object usage = http::ParseJsonObject(*body);
   if (http::FindJsonArray(usage, "databases") == nullptr) {

@@ -1,0 +1,144 @@
+#!/usr/bin/env python3
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""influxd-ctl during elections, without a quorum, beside a second cluster, and without a password."""
+import concurrent.futures
+import os
+import shutil
+import termios
+import unittest
+
+import harness
+import access_kit as kit
+import process_cluster as pc
+import tool_kit
+
+
+def listing(nodes):
+    return ",".join(node.http for node in nodes)
+
+
+class Elections(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(harness.Cluster(3)).form()
+        self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(32))
+        self.leader = self.cluster.leader()
+        self.followers = [node for node in self.cluster.nodes if node is not self.leader]
+
+    def test_commands_succeed_after_the_leader_has_died(self):
+        lines = ["show", "show-shards", "leases", "raft", "health", "events", "usage", "jobs", "user list",
+                 "truncate-shards", "role create one", f"add-meta {self.followers[0].http}",
+                 f"backup -strategy only-meta {self.cluster.root}/backup"]
+        self.leader.kill()
+        runs = [self.pool.submit(self.cluster.ctl, *line.split(), bind=listing(self.cluster.nodes)) for line in lines]
+        runs.append(self.pool.submit(self.cluster.ctl, "role", "create", "two", bind=self.followers[1].http))
+        self.assertEqual([run.result().stderr for run in runs if run.result().returncode != 0], [])
+
+    def test_show_lists_the_members_during_transfers(self):
+        transfers = self.pool.submit(lambda: [self.cluster.ctl("transfer-leader").returncode for _ in range(40)])
+
+        def show(node):
+            while not transfers.done():
+                done = self.cluster.ctl("show", bind=node.http)
+                self.assertEqual((done.returncode, done.stdout.count(pc.LOOPBACK)), (0, 3), done.stderr)
+        list(self.pool.map(show, self.cluster.nodes))
+        self.assertEqual(set(transfers.result()), {0})
+
+    def test_without_a_quorum_no_command_waits_for_its_timeout(self):
+        self.leader.kill()
+        self.followers[0].kill()
+        for line in ("leases", "show", "truncate-shards", "role create one",
+                     f"remove-meta -y {self.followers[1].http}"):
+            done = self.cluster.ctl("-timeout", "1h", *line.split(), bind=listing(self.cluster.nodes))
+            self.assertEqual(done.returncode, 1, line)
+            self.assertIn("no leader", done.stderr)
+
+
+class Repeats(unittest.TestCase):
+    def test_a_change_is_repeated_only_if_it_did_not_happen(self):
+        script = []
+
+        class Member(harness.Answering):
+            def do_GET(self):
+                self.answer(200, b'{"state":"member","leader":"itself"}')
+
+            def do_POST(self):
+                self.rfile.read(int(self.headers["Content-Length"]))
+                if reply := script.pop(0):
+                    self.answer(*reply)
+
+        with harness.serving(Member) as first, harness.serving(Member) as second:
+            for reply, is_repeated in (((503, b'{"error":"no leader"}'), True), (None, False),
+                                       ((503, b'{"error":"outcome unknown: leadership was lost"}'), False)):
+                script[:] = [reply, (204,)]
+                done = tool_kit.run("-bind", f"{first},{second}", "truncate-shards")
+                self.assertEqual((done.returncode, script), (0, []) if is_repeated else (1, [(204,)]), done.stderr)
+                self.assertEqual("may have been applied" in done.stderr, not is_repeated)
+
+
+class TwoClusters(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(kit.formed(harness.Cluster(3, kit.SETTINGS)))
+        self.first, *self.rest = self.cluster.nodes
+        self.all = listing(self.cluster.nodes)
+        self.must("remove-meta", "-y", self.first.http)
+        self.first.stop()
+        shutil.rmtree(self.first.dir)
+        self.first.start()
+
+    def must(self, *words, bind=None):
+        done = self.cluster.ctl(*words, bind=bind or self.all)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def test_two_leaders_stop_every_command(self):
+        self.must("add-meta", self.first.http, bind=self.first.http)
+        groups = [pc.request(node.http, "GET", "/ping")[1]["Almanac-Group"] for node in (self.first, self.rest[0])]
+        backup = os.path.join(self.cluster.root, "backup")
+        for bind in (self.all, listing(reversed(self.cluster.nodes))):
+            for caller in (["-secret", kit.INTERNAL], ["-user", "root", "-pwd", kit.PASSWORD]):
+                for words in (["status"], ["backup", backup], ["role", "create", "lost"], ["usage"]):
+                    done = tool_kit.run("-bind", bind, *caller, *words)
+                    self.assertEqual(done.returncode, 3 if words == ["status"] else 1, words)
+                    for group in groups:
+                        self.assertIn(group, done.stdout + done.stderr)
+        self.assertFalse(os.path.exists(backup))
+        for node in self.cluster.nodes:
+            self.assertNotIn("lost", self.must("role", "list", bind=node.http))
+        self.first.pause()
+        self.assertNotIn(self.first.http, self.must("show"))
+        self.first.resume()
+        # The remedy of docs/tool.md.
+        self.must("remove-meta", "-y", self.first.http, bind=self.first.http)
+        self.must("add-meta", self.first.http)
+        harness.wait_members(self.cluster.nodes, 3)
+
+    def test_add_meta_founds_nothing_beside_a_member(self):
+        self.rest[0].kill()
+        pc.wait_for("the leader is lost", lambda: not self.rest[1].status()["leader"])
+        self.assertEqual(self.cluster.ctl("add-meta", self.first.http, bind=self.all).returncode, 1)
+        self.assertEqual(self.first.state()["state"], "new")
+        self.rest[0].start()
+        self.must("add-meta", self.first.http)
+        harness.wait_members(self.cluster.nodes, 3)
+
+
+class MissingPassword(unittest.TestCase):
+    def test_a_terminal_is_asked_and_a_script_is_told(self):
+        with kit.formed(harness.Cluster(2, kit.SETTINGS)) as cluster:
+            for bind in (cluster.nodes[1].http, listing(cluster.nodes)):
+                words = ["leases", "-bind", bind, "-auth-type", "basic", "-user", "root"]
+                done = tool_kit.run(*words)
+                self.assertEqual(done.returncode, 1)
+                self.assertRegex(done.stderr, "no password was given for user root\n.*-pwd-file")
+                for typed, expected, status in ((kit.PASSWORD, "Leases", 0), ("mistyped", "authorization failed\r", 1)):
+                    with tool_kit.Terminal([os.path.join(harness.BIN, "influxd-ctl"), *words], {}) as terminal:
+                        terminal.expect("Password for root: ")
+                        terminal.send(typed + "\n")
+                        self.assertNotIn(typed, terminal.expect(expected))
+                        self.assertEqual(terminal.process.wait(30), status)
+                        self.assertTrue(termios.tcgetattr(terminal.theirs)[3] & termios.ECHO)
+
+
+if __name__ == "__main__":
+    harness.main()
