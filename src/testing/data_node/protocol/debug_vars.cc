@@ -54,6 +54,7 @@ std::string ShardStatisticLines(const ShardStore& store) {
     lines += StatisticLine("tsm1_wal", key, tags,
                            {{"writeOk", shard.log_writes()},
                             {"writeErr", shard.log_errors()},
+                            {"oldSegmentsDiskBytes", shard.doubled_log_bytes()},
                             {"currentSegmentDiskBytes", shard.log_bytes()}});
     series[place.database].insert(shard.index().series().begin(), shard.index().series().end());
   }

@@ -59,9 +59,9 @@ StoredShard::StoredShard(ShardPlace place, const DataNodeSettings& settings, Fil
   ReadDirectory();
   const std::string entries_logged = ContentOf(files_, JoinPath(directory_, kLogFile));
   cache_ = DecodeLogEntries(entries_logged);
-  log_bytes_ = entries_logged.size();
+  log_bytes_ = doubled_log_bytes_ = entries_logged.size();
   has_replayed_log_ = log_bytes_ > 0;
-  if (!cache_.empty() || flushed_.empty()) written_at_ = clock_.WallNow().unix_nanos;
+  if (cache_.empty()) written_at_ = flushed_.empty() ? clock_.WallNow().unix_nanos : 0;
   if (!index_.is_missing()) return;
   if (const Status built = index_.Add(AllValues()).and_then([&] { return index_.Save(); });
       !built) {
@@ -73,6 +73,7 @@ void StoredShard::ReadDirectory() {
   std::map<std::string, std::int64_t> times;
   std::istringstream entries(ContentOf(files_, JoinPath(directory_, kTimesFile)));
   for (std::string name; entries >> name;) entries >> times[name];
+  written_at_ = std::max(written_at_, times[std::string(kLogFile)]);
   for (const std::string& name : NamesIn(files_, directory_, FileKind::kFile)) {
     if (const auto parsed = tsm::ParseFileName(name)) {
       flushed_[*parsed] = {files_.Stat(PathOf(*parsed)).value_or(FileStatus()).size, times[name]};
@@ -123,15 +124,21 @@ Status StoredShard::Write(const std::vector<Point>& points) {
   ++writes_;
   written_at_ = clock_.WallNow().unix_nanos;
   return index_.Save()
+      .and_then([&] { return SaveTime(kLogFile, written_at_); })
       .and_then([&] { return AppendToFile(files_, JoinPath(directory_, kLogFile), entries); })
       .and_then([&] { return outcome; });
 }
 
+Status StoredShard::SaveTime(std::string_view name, std::int64_t time) {
+  std::string entry = "\n";
+  entry.append(name).append(" ").append(std::to_string(time));
+  return AppendToFile(files_, JoinPath(directory_, kTimesFile), entry);
+}
+
 Status StoredShard::Put(const tsm::FileName& name, std::string_view bytes) {
   const std::int64_t now = clock_.WallNow().unix_nanos;
-  const std::string entry = "\n" + tsm::FormatFileName(name) + " " + std::to_string(now);
   return CheckSpace()
-      .and_then([&] { return AppendToFile(files_, JoinPath(directory_, kTimesFile), entry); })
+      .and_then([&] { return SaveTime(tsm::FormatFileName(name), now); })
       .and_then([&] { return OverwriteFile(files_, PathOf(name), bytes); })
       .map([&] { flushed_[name] = {bytes.size(), now}; });
 }
@@ -139,12 +146,14 @@ Status StoredShard::Put(const tsm::FileName& name, std::string_view bytes) {
 Status StoredShard::RewriteLog() {
   const std::string entries = EncodeLogEntries(cache_);
   log_bytes_ = entries.size();
+  doubled_log_bytes_ = 0;
   return OverwriteFile(files_, JoinPath(directory_, kLogFile), entries);
 }
 
 Status StoredShard::Flush() {
   // A flush closes the log, unless that is empty.
   if (is_log_broken_ && log_bytes_ > 0) return NoSpace();
+  doubled_log_bytes_ = 0;
   if (cache_.empty()) return {};
   const std::uint64_t newest = flushed_.empty() ? 0 : flushed_.rbegin()->first.generation;
   const auto file = EncodeShardFile(cache_);
@@ -217,6 +226,7 @@ Status StoredShard::Restore(std::string_view tar) {
   return index_.Add(values).and_then([&] { return index_.Save(); }).map([&] {
     ReadDirectory();
     log_writes_ = 0;
+    doubled_log_bytes_ = log_bytes_;
     has_replayed_log_ = log_bytes_ > 0;
     backups_ = 0;
     directories_.clear();
@@ -255,7 +265,7 @@ Status StoredShard::Delete(const PointDeletion& deletion) {
   }
   std::erase_if(cache_, [](const auto& entry) { return entry.second.empty(); });
   written_at_ = clock_.WallNow().unix_nanos;
-  return RewriteLog();
+  return SaveTime(kLogFile, written_at_).and_then([&] { return RewriteLog(); });
 }
 
 std::vector<tsm::FileName> StoredShard::PlanCompaction() const {
@@ -274,7 +284,7 @@ std::vector<tsm::FileName> StoredShard::PlanCompaction() const {
 
 Status StoredShard::Compact() {
   const std::vector<tsm::FileName> plan = PlanCompaction();
-  if (plan.empty()) return {};
+  if (plan.empty() || IsFile(files_, JoinPath(directory_, "do_not_compact"))) return {};
   KeyedValues values;
   for (const tsm::FileName& name : plan) {
     if (Status read = Read(name, &values); !read) return read;
@@ -309,7 +319,7 @@ KeyedValues StoredShard::Query() const {
 }
 
 std::uint64_t StoredShard::Size() const {
-  std::uint64_t size = log_bytes_;
+  std::uint64_t size = log_bytes_ + doubled_log_bytes_;
   for (const auto& [name, file] : flushed_) size += file.size;
   return size;
 }

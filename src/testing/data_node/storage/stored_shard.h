@@ -68,7 +68,8 @@ class StoredShard {
   /// the first file, and Restore() finds the files again.
   void MissFiles() { flushed_.clear(); }
   [[nodiscard]] Status Delete(const PointDeletion& deletion);
-  /// Merges files, if there are many of one level or tombstones that are a second old.
+  /// Merges files, if there are many of one level or tombstones that are a second old. As on a real
+  /// node, a file `do_not_compact` in the directory prevents that.
   [[nodiscard]] Status Compact();
 
   /// The values that queries see.
@@ -88,6 +89,8 @@ class StoredShard {
     return log_writes_ + log_errors_ + (has_replayed_log_ ? 1 : 0);
   }
   [[nodiscard]] std::uint64_t log_bytes() const { return log_bytes_; }
+  /// A real node counts the log that it has found twice, until its next flush.
+  [[nodiscard]] std::uint64_t doubled_log_bytes() const { return doubled_log_bytes_; }
   [[nodiscard]] std::uint64_t fields_created() const { return fields_created_; }
   [[nodiscard]] std::uint64_t log_errors() const { return log_errors_; }
   [[nodiscard]] std::uint64_t points_written() const { return points_written_; }
@@ -95,7 +98,9 @@ class StoredShard {
   [[nodiscard]] std::uint64_t cache_bytes() const {
     return cache_.empty() ? 0 : std::max<std::uint64_t>(log_bytes_, 1);
   }
-  [[nodiscard]] std::uint64_t file_bytes() const { return Size() - log_bytes_; }
+  [[nodiscard]] std::uint64_t file_bytes() const {
+    return Size() - log_bytes_ - doubled_log_bytes_;
+  }
   [[nodiscard]] std::uint64_t file_count() const;
 
  private:
@@ -109,6 +114,7 @@ class StoredShard {
   [[nodiscard]] Status CheckSpace() const;
   [[nodiscard]] Status Flush();
   [[nodiscard]] Status Put(const tsm::FileName& name, std::string_view bytes);
+  [[nodiscard]] Status SaveTime(std::string_view name, std::int64_t time);
   [[nodiscard]] Status RewriteLog();
   [[nodiscard]] tsm::Tombstones TombstonesOf(tsm::FileName name) const;
   [[nodiscard]] Status Read(const tsm::FileName& name, KeyedValues* out) const;
@@ -126,6 +132,7 @@ class StoredShard {
   std::map<tsm::FileName, Flushed> flushed_;  ///< With the tombstone files.
   KeyedValues cache_;
   std::uint64_t log_bytes_ = 0;
+  std::uint64_t doubled_log_bytes_ = 0;
   std::uint64_t log_writes_ = 0;
   std::uint64_t writes_ = 0;
   std::uint64_t fields_created_ = 0;
