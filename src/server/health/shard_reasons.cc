@@ -16,6 +16,7 @@
 #include "model/events/event_history.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
+#include "server/census/copy_review.h"
 #include "server/census/lost_shards.h"
 #include "server/fitness/standing.h"
 #include "server/health/losses.h"
@@ -29,8 +30,10 @@ constexpr std::size_t kLeftCopiesPerCommand = 200;
 constexpr std::size_t kLostDatabasesNamed = 3;
 /// A DROP that a node misses deletes the other nodes' files, and leaves the metadata unchanged.
 constexpr const char* kRepeatDrop = "if a DROP has failed, repeat it while all nodes run; ";
-/// A power cut can empty an index's MANIFEST. An intact shard then looks lost, and a disk old.
+/// An inmem node opens no shard on a full disk, and a power cut can empty an index's MANIFEST. An
+/// intact shard then looks lost, and a disk new or old.
 constexpr const char* kRepairFirst =
+    "if a node has started on a full disk, free space and restart it; "
     "after a power cut, first repair the node as docs/power_cuts.md describes; ";
 
 /// "; down: a:8088, b:8088", or nothing. The same with "refused" for those that cannot start.
@@ -199,6 +202,31 @@ std::vector<std::string> NodesWithOldStrays(const CensusReport& report) {
   return nodes;
 }
 
+/// No job reads or repairs a copy that has opened without its files, so a restart comes first.
+/// Returns whether that is all that the shards with this health need.
+bool AdviseRestarts(const CensusReport& report, ShardHealth health, HealthReason* reason) {
+  if (!report.cluster) return false;
+  std::set<std::string> nodes;
+  bool is_enough = true;
+  for (const ShardFault& fault : report.shards->faults) {
+    if (fault.standing.health != health) continue;
+    std::size_t expected = fault.standing.replicas.size();
+    for (const NodeId node : fault.standing.missing) {
+      const model::CopyState state = StateOfCopy(report, *report.cluster, fault.shard, node);
+      if (FindDoubt(state, model::DoubtCause::kUnloaded) == nullptr) continue;
+      nodes.insert(report.Find(node)->node.tcp_address);
+      ++expected;
+    }
+    is_enough = is_enough && expected >= fault.standing.wanted;
+  }
+  if (nodes.empty()) return false;
+  reason->advice =
+      "restart " + AbridgeList(std::vector(nodes.begin(), nodes.end()), kDownNodesNamed) +
+      " once more, which loads any files that exist; a DELETE or DROP may have removed them" +
+      (is_enough ? "" : "; for the other shards: " + reason->advice);
+  return is_enough;
+}
+
 /// For under-replicated shards whose owners all run.
 void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
   const auto lacks_copy = [](const ShardFault& fault) { return !fault.standing.missing.empty(); };
@@ -224,6 +252,7 @@ void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
     if (std::ranges::any_of(report.shards->faults, lacks_copy)) {
       reason->advice = std::string(kRepeatDrop) + kRepairFirst + "otherwise " + reason->advice;
     }
+    if (AdviseRestarts(report, ShardHealth::kUnderReplicated, reason)) reason->commands.pop_back();
   }
 }
 
@@ -243,6 +272,26 @@ bool MayOwnerReturn(const CensusReport& report) {
     return node.state == DataNodeState::kDown && node.shard_count > 0 &&
            !IsFit(judge.OfNode(node.node.id), fitness::Purpose::kGiveUp);
   });
+}
+
+std::string AdviceOnUnavailableShards(const CensusReport& report) {
+  constexpr const char* kStart =
+      "start the owners, or check their logs for shards that failed to open";
+  if (report.shards->unavailable > 0 && MayOwnerReturn(report)) return kStart;
+  // The leader cannot mark a full disk, so it does not know yet whether any file is lost.
+  std::vector<std::string> unknown;
+  for (const DataNodeReport& node : report.nodes) {
+    if (report.cluster && node.is_listed() && HasUnrecordedDisk(*report.cluster, node)) {
+      unknown.push_back(node.node.tcp_address);
+    }
+  }
+  if (!unknown.empty()) {
+    return kRepairFirst +
+           ("check the disk and the log of " + AbridgeList(unknown, kDownNodesNamed));
+  }
+  return std::string(kRepairFirst) + kStart +
+         "; if the files are lost, restore the points from a backup, or accept the loss with "
+         "give-up-shards or remove-shard -force";
 }
 
 /// The commands that merge the copies which jobs have left of the `lost` shards. Those copies are
@@ -293,13 +342,8 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   const char* first_step = FirstStepForRunningNodes(report);
   add(tally.unavailable, "shards-unavailable",
       "no readable replica" + down + (report.cluster ? OtherDisksText(*report.cluster) : ""),
-      first_step != nullptr ? first_step
-      : tally.unavailable > 0 && MayOwnerReturn(report)
-          ? "start the owners, or check their logs for shards that failed to open"
-          : "start the owners, or check their logs for shards that failed to open; " +
-                std::string(kRepairFirst) +
-                "if the files are lost, restore the points from a backup, or accept the loss "
-                "with give-up-shards or remove-shard -force");
+      first_step != nullptr ? first_step : AdviceOnUnavailableShards(report));
+  if (tally.unavailable > 0) AdviseRestarts(report, ShardHealth::kUnavailable, &reasons.back());
   if (const std::vector<std::string> rescues = RescueCommands(report); !rescues.empty()) {
     HealthReason& unavailable = reasons.back();
     std::ranges::copy(rescues, std::back_inserter(unavailable.commands));
@@ -365,7 +409,8 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
   const std::string way_back =
       disks.empty() ? std::string(kRepeatDrop) +
                           "finish a DROP SHARD with remove-shard -force for each owner; "
-                          "check the owners' disks and logs; stop a node to put its files back; "
+                          "check the owners' disks and logs; stop a node to put its files back, "
+                          "with their modification times; "
                     : "check the owners' disks and logs; stop a node to mount its earlier volume "
                       "in place of the present one; ";
   HealthReason reason{
@@ -374,8 +419,8 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
           NameList("database", databases, kLostDatabasesNamed) +
           ") are gone from every owner, or fail to open" + disks,
       kRepairFirst + way_back +
-          "otherwise merge the points from a backup or another node's copy, and then give the "
-          "shards up, which ends this report"};
+          "otherwise merge the points from a backup or another node's copy; if a query shows that "
+          "no point is missing, but this report stays, end it with give-up-shards"};
   reason.hides_points = true;
   reason.dangerous = MergesOfLeftCopies(report, lost);
   reason.dangerous.push_back({std::move(command), "gives up the points that " +

@@ -8,6 +8,7 @@ import job_kit
 import scenario
 from job_kit import DATABASE, GIVING_UP_SECONDS, SWEEPING, bulk, lines, numbers_on
 from scenario import pc
+from status_kit import codes, wait_status
 
 
 class FullDisks(job_kit.JobCase):
@@ -39,6 +40,27 @@ class FullDisks(job_kit.JobCase):
         for words in (("remove-shard", other.tcp, "1"), ("remove-data", other.tcp)):
             self.cluster.ctl(*words, timeout=GIVING_UP_SECONDS)
             self.assertEqual(numbers_on(other), list(range(2000)), words)
+
+    def test_a_node_that_has_started_on_a_full_disk_needs_only_space_and_a_restart(self):
+        if not scenario.REAL:
+            self.skipTest("the fake opens its shards on a full disk")
+        for is_marked_meanwhile in (False, True):
+            with self.subTest(is_marked_meanwhile=is_marked_meanwhile):
+                (full,) = self.begin(small_disks=1)
+                self.cluster.let_the_leader_see()
+                full.kill()
+                disk_kit.fill(full)
+                full.start()
+                found = wait_status(self.cluster, "no shard opens", lambda found: codes(found) == {"shards-unavailable"})
+                self.assertRegex(found["causes"][0]["advice"], "^[^;]*free space and restart")
+                self.assertNotIn("-force", json.dumps(found))
+                disk_kit.free(full)
+                if is_marked_meanwhile:
+                    found = wait_status(self.cluster, "the disk looks new", lambda found: "shards-lost" in codes(found))
+                    self.assertRegex(found["causes"][0]["advice"], "^[^;]*free space and restart")
+                disk_kit.restart(full)
+                wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok")
+                self.assertEqual(full.count(DATABASE), 1000)
 
     def test_an_upload_to_a_full_disk_fails_and_leaves_nothing(self):
         (source,) = self.begin()
