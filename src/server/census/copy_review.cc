@@ -142,10 +142,11 @@ class ClusterReview {
     for (ReviewedCopy& copy : copies) {
       for (auto [each, end] = missed_.equal_range(shard.id); each != end; ++each) {
         const MissedWrite& write = each->second;
-        if (write.node == copy.state.node &&
-            (write.is_new || FindDoubt(copy.state, write.cause) == nullptr)) {
-          OpenDoubt(copy.state, NewDoubt(report_, write.cause));
-        }
+        const model::Doubt* open = FindDoubt(copy.state, write.cause);
+        if (write.node != copy.state.node || (open != nullptr && !write.is_new)) continue;
+        model::Doubt doubt = NewDoubt(report_, write.cause);
+        if (open != nullptr) doubt.started = open->started;
+        OpenDoubt(copy.state, doubt);
       }
       has_doubt = has_doubt || !copy.state.doubts.empty();
     }
@@ -198,6 +199,21 @@ bool HasStartedWithoutFiles(const CensusReport& report, ShardId shard, NodeId no
 bool HasGoneUnlisted(const model::CopyState& state) {
   return FindDoubt(state, DoubtCause::kVanished) != nullptr ||
          FindDoubt(state, DoubtCause::kUnopened) != nullptr;
+}
+
+bool ConcernsEarlierPoints(DoubtCause cause) {
+  return cause >= DoubtCause::kVanished && cause != DoubtCause::kUnloaded;
+}
+
+const model::Doubt* FindRejection(const model::CopyState& state) {
+  const model::Doubt* doubt = FindDoubt(state, DoubtCause::kMissedWrites);
+  return doubt != nullptr && doubt->started != 0 ? doubt : nullptr;
+}
+
+model::Doubt NewRejection(const CensusReport& report, std::int64_t started) {
+  model::Doubt doubt = NewDoubt(report, DoubtCause::kMissedWrites);
+  doubt.started = started;
+  return doubt;
 }
 
 bool AwaitsComparison(const model::CopyState& state) {

@@ -3,7 +3,7 @@
 //
 // Compares the leader's listings and statistics with the record of copies (model/conditions/
 // doubts.h). The result holds the changes that are not committed yet, so the leader acts on a doubt
-// at once. ShardLedger commits them. Below the feature level kDoubts they are never committed, and
+// at once. The ledger commits them. Below the feature level kDoubts they are never committed, and
 // the whole record lives here.
 //
 // Without statistics, only the listings are compared. The review then misses a copy that is created
@@ -54,6 +54,12 @@ struct CopyReview {
 
 /// Whether the copy had points, and its node has stopped listing it at some time since.
 [[nodiscard]] bool HasGoneUnlisted(const model::CopyState& state);
+/// Whether the cause is about the copy's earlier points as a whole, and not about single writes.
+[[nodiscard]] bool ConcernsEarlierPoints(model::DoubtCause cause);
+/// A rejection is a DoubtCause::kMissedWrites that names a process: that process has refused a
+/// write because the copy failed to open. Returns null if the copy has none.
+[[nodiscard]] const model::Doubt* FindRejection(const model::CopyState& state);
+[[nodiscard]] model::Doubt NewRejection(const CensusReport& report, std::int64_t started);
 /// Whether equal replicas would close one of the copy's doubts.
 [[nodiscard]] bool AwaitsComparison(const model::CopyState& state);
 /// Whether the copy has a doubt that earlier feature levels store in ShardNote::missed_by.

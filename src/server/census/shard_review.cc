@@ -100,11 +100,13 @@ class ShardRules {
     for (const SeenCopy& copy : copies_) {
       CloseIfEqual(copy);
       if (!copy.is_observed) continue;
+      EndRejection(copy);
       if (copy.listed == nullptr) {
         ReviewOmitted(copy);
       } else {
         ReviewReturned(copy);
-        if (copy.node.is_newly_read && copies_.size() > 1) ReviewCounters(copy);
+        if (copy.node.is_newly_read)
+          copies_.size() > 1 ? ReviewCounters(copy) : ReviewOnlyCopy(copy);
       }
     }
     const bool was_deleted = std::ranges::any_of(copies_, TestifiesToDelete);
@@ -133,6 +135,7 @@ class ShardRules {
     Doubt doubt = NewDoubt(report_, cause);
     if (copy.node.statistics != nullptr) doubt.started = StartOf(*copy.node.statistics);
     if (cause == kUnopened) doubt.bytes = ExpectedBytes(copy);
+    if (cause == kUnloaded) doubt.bytes = FileBytesOfOthers(copy);
     OpenDoubt(copy.state, doubt);
   }
 
@@ -148,7 +151,10 @@ class ShardRules {
   [[nodiscard]] std::uint64_t ExpectedBytes(const SeenCopy& copy) const {
     const auto& earlier = copy.node.earlier.listing;
     if (const ListedCopy* own = earlier ? earlier->Find(copy.state.shard) : nullptr) {
-      return own->bytes;
+      if (copies_.size() > 1 || !own->is_hot) return own->bytes;
+      // No comparison can clear an only copy that a flush has shrunk, so only its files count.
+      const ShardCounters* counters = copy.earlier_counters();
+      return counters != nullptr ? std::min(own->bytes, counters->file_bytes) : 0;
     }
     std::uint64_t bytes = 0;
     for (const SeenCopy& other : copies_) {
@@ -172,14 +178,33 @@ class ShardRules {
                               &model::IncompleteCopy::node) > 0;
   }
 
-  // A shard's only copy cannot be compared. ShardLedger reports its loss.
+  // A shard's only copy cannot be compared. The entry that commits its doubt also records the loss.
   void CloseIfEqual(const SeenCopy& copy) const {
+    const bool has_record = report_.cluster->feature_level() >= model::NoteCopies::kLevel;
+    const bool has_rejection = FindRejection(copy.state) != nullptr;
     std::erase_if(copy.state.doubts, [&](const Doubt& doubt) {
-      const bool needs_listing = doubt.cause == kVanished || doubt.cause == kUnopened;
+      const bool is_rejection = has_rejection && doubt.cause == kMissedWrites;
+      const bool needs_listing =
+          doubt.cause == kVanished || doubt.cause == kUnopened || is_rejection;
       if (!IsClosedByEquality(doubt.cause) || (needs_listing && !copy.is_readable())) return false;
-      return copies_.size() == 1 || proofs_.repair > doubt.last_job ||
+      const bool awaits_commit =
+          has_record && ConcernsEarlierPoints(doubt.cause) && doubt.opened_in == LogIndex();
+      if (copies_.size() == 1) return !awaits_commit && !is_rejection;
+      return proofs_.repair > doubt.last_job ||
              (WasComparedAfter(doubt) && proofs_.verdict->is_clean());
     });
+  }
+
+  /// A rejection says nothing about a later process, so only the missed writes remain of it.
+  static void EndRejection(const SeenCopy& copy) {
+    const Doubt* rejection = FindRejection(copy.state);
+    if (rejection == nullptr || copy.node.statistics == nullptr ||
+        StartOf(*copy.node.statistics) == rejection->started) {
+      return;
+    }
+    Doubt missed = *rejection;
+    missed.started = 0;
+    ChangeCause(copy, missed, kMissedWrites);
   }
 
   // A copy without a baseline may only await its first handoff.
@@ -240,6 +265,18 @@ class ShardRules {
                                 copy.counters != nullptr && HasBegunEmpty(*copy.counters) &&
                                 HoldsLess(copy);
     if ((was_reset || has_lost_files) && !copy.Has(kVanished)) Open(copy, kVanished);
+  }
+
+  /// The same for an only copy. Its doubt makes the shard lost, so weaker signs do not count: a
+  /// copy has no counters while it reopens, and the record of its files can be outdated.
+  void ReviewOnlyCopy(const SeenCopy& copy) const {
+    const std::int64_t held_at = copy.state.held_at;
+    const bool is_telling = copy.node.may_have_restarted
+                                ? copy.node.earlier_files.started != 0 &&
+                                      held_at < StartOf(*copy.node.statistics) &&
+                                      (copy.counters == nullptr || !copy.shows_delete())
+                                : copy.counters != nullptr;
+    if (held_at != 0 && is_telling) ReviewCounters(copy);
   }
 
   /// Under a running process, only a delete takes the files or all points from a listed copy.
@@ -323,10 +360,52 @@ class ShardRules {
            });
   }
 
+  [[nodiscard]] std::uint64_t FileBytesOfOthers(const SeenCopy& copy) const {
+    std::uint64_t bytes = 0;
+    for (const SeenCopy& other : copies_) {
+      if (&other != &copy && other.counters != nullptr) {
+        bytes = std::max(bytes, other.counters->file_bytes);
+      }
+    }
+    return bytes;
+  }
+
+  /// The other owners' files may have counted deleted points when they opened the doubt. It ends if
+  /// they shrink, under the same processes, to what the writes since a delete can explain. After
+  /// any other compaction, the new size is the one that they must fall below.
+  void ReviewWitnesses(const SeenCopy& copy, Doubt doubt) const {
+    if (copy.counters == nullptr || copies_.size() == 1) return;
+    const std::uint64_t cached = ExpectedCacheBytes(copy).value_or(copy.counters->cache_bytes);
+    bool is_explained = true;
+    for (const SeenCopy& other : copies_) {
+      if (&other == &copy) continue;
+      if (other.counters == nullptr || other.read_at() > copy.read_at() + kReadingSpread) return;
+      if (other.Has(kUnloaded)) continue;
+      const WallTime opened = report_.TimeOn(other.state.node, WallTime{doubt.seen_at});
+      if (StartOf(*other.node.statistics) > opened.unix_nanos ||
+          std::ranges::any_of(other.state.doubts, ConcernsEarlierPoints, &Doubt::cause)) {
+        return;
+      }
+      const std::uint64_t surplus = cached - std::min(cached, other.counters->cache_bytes);
+      // The same points can take twice the space in files that were flushed at other times.
+      is_explained = is_explained && other.counters->file_bytes <=
+                                         2 * copy.counters->file_bytes + kFlushGrowthMax * surplus;
+    }
+    const std::uint64_t bytes = FileBytesOfOthers(copy);
+    if (bytes < doubt.bytes && is_explained) {
+      CloseDoubt(copy.state, kUnloaded);
+    } else if (bytes < doubt.bytes || (doubt.bytes == 0 && bytes > 0)) {
+      doubt.bytes = bytes;
+      ChangeCause(copy, doubt, kUnloaded);
+    }
+  }
+
   void ReviewUnloaded(const SeenCopy& copy) const {
     if (!copy.is_unloaded() || (copy.Has(kUnloaded) && HoldsAsMuch(copy))) {
       CloseDoubt(copy.state, kUnloaded);
-    } else if (!copy.Has(kUnloaded) && copy.counters != nullptr) {
+    } else if (const Doubt* doubt = FindDoubt(copy.state, kUnloaded)) {
+      ReviewWitnesses(copy, *doubt);
+    } else if (copy.counters != nullptr) {
       // An only copy has no witness. If it has started with points, it was hardly emptied.
       const bool has_points = HasReplayedLog(*copy.counters) && copy.counters->cache_bytes > 0;
       if ((copies_.size() == 1 ? has_points : HoldsLess(copy)) || PLANTED(DeleteLooksLikeLoss)) {

@@ -1,15 +1,18 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """The loss of a shard's only copy is remembered until its files return, its group ends, or it is given up."""
+import contextlib
 import os
 import shutil
 import time
+from pathlib import Path
 
+import backup_kit
 import disk_kit
 import job_kit
 import scenario
 from job_kit import DATABASE, lines
-from scenario import pc
+from scenario import data_node, pc
 from status_kit import codes, status, wait_status
 
 
@@ -57,6 +60,73 @@ class LostShards(job_kit.JobCase):
         self.wait_ok()
         self.assertEqual(node.count(DATABASE), 2000)
         self.assertRegex(self.cluster.must("events"), r"(?s)shard\.lost.*shard\.give-up|shard\.give-up.*shard\.lost")
+
+    def assert_stays_lost(self):
+        self.cluster.let_the_leader_see()
+        self.cluster.let_the_leader_see()
+        self.assertIn("shards-lost", codes(status(self.cluster)))
+        self.assertNotIn("shard.found", self.cluster.must("events"))
+
+    def write_before_any_listing(self, node, while_down):
+        """Restarts the node. It gets its metadata from the server, which is then paused until a write is stored."""
+        (server,) = self.cluster.nodes
+        node.kill()
+        wait_status(self.cluster, "it is down", lambda found: "data-node-down" in codes(found))
+        while_down()
+        node.start()
+        server.pause()
+        self.write(node, [1000])
+        server.resume()
+
+    def test_a_restart_after_new_writes_ends_no_loss_and_the_last_good_backup_stays(self):
+        node = self.begin_noted()
+        backup_kit.back_up(self.cluster)
+        (good,) = Path(self.cluster.root, "backups").glob("*.manifest")
+        self.cluster.let_the_leader_see()
+        disk_kit.restart(node, lambda: node.lose_shards(DATABASE))
+        self.wait_lost()
+        self.write(node, range(1000, 3000))
+        self.assert_stays_lost()
+        self.write(node, range(3000, 4500))
+        size = node.shards()[1]["size"]
+        disk_kit.restart(node)
+        self.assertEqual(node.shards()[1]["size"], 2 * size)
+        self.assert_stays_lost()
+        self.write(node, range(4500, 20000))
+        disk_kit.restart(node)
+        self.assert_stays_lost()
+        for _ in range(3):
+            backup_kit.back_up(self.cluster, "-keep", "2", status=3)
+        self.assertTrue(good.exists())
+        self.assert_stays_lost()
+
+    def test_an_only_copy_that_is_created_again_at_once_is_lost_until_its_files_are_put_back(self):
+        node = self.begin_noted()
+        self.cluster.let_the_leader_see()
+        homes = [home for part in ("data", "wal") if (home := Path(node.root, part, DATABASE, "rp/1")).exists()]
+        saved = {home: Path(node.root, f"saved{number}") for number, home in enumerate(homes)}
+        self.write_before_any_listing(node, lambda: [home.rename(saved[home]) for home in homes])
+        self.wait_lost()
+        disk_kit.restart(node, lambda: [(shutil.rmtree(home), saved[home].rename(home)) for home in homes])
+        self.wait_ok()
+        self.assertEqual(node.count(DATABASE), 1000)
+
+    def test_a_repair_ends_a_loss_although_a_write_reaches_the_copy_first(self):
+        if not scenario.REAL:
+            self.skipTest("the fake does not count the writes that reach no copy")
+        node = self.begin_noted()
+        self.cluster.let_the_leader_see()
+        disk_kit.restart(node, lambda: node.damage_shard(DATABASE, 1))
+        self.wait_lost()
+
+        def is_probed():
+            with contextlib.suppress(data_node.RequestError):
+                node.write(DATABASE, lines([1000]))
+            return "rejects writes to a copy" in self.cluster.leader().tail(20000)
+        pc.wait_for("the leader learns that the copy fails to open", is_probed, 60, 1)
+        self.write_before_any_listing(node, lambda: shutil.rmtree(Path(node.data_dir, DATABASE, "rp/1/index")))
+        self.wait_ok()
+        self.assertEqual(node.count(DATABASE), 1001)
 
     def test_a_loss_right_after_the_first_listing_is_recorded(self):
         node = self.begin_noted()

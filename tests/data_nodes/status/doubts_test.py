@@ -4,12 +4,13 @@
 import contextlib
 import dataclasses
 import os
+from pathlib import Path
 
 import disk_kit
 import gateway_kit
 import operator_kit as kit
 import scenario
-from job_kit import DATABASE, lines
+from job_kit import DATABASE, bulk, lines
 from scenario import data_node, pc
 from status_kit import codes, wait_status
 
@@ -89,6 +90,44 @@ class Deletes(DoubtCase):
             self.cluster.must("maintenance", "end", node.tcp, "-wait", "60s")
         self.assertNotIn("copy-without-files",
                          self.assert_calm_until("the guards end", lambda: not self.count_records("unloaded")))
+
+    def bar_by_deleted_points(self):
+        """Returns the barred node, the other owner, and the file that holds up that owner's compaction."""
+        healthy, busy = nodes = self.begin_flushed()
+        healthy.write(DATABASE, [line.replace("bulk", "m") for line in bulk()], consistency="all")
+        for node in nodes:
+            node.flush_shard(1)
+        hold = Path(busy.data_dir, DATABASE, "rp/1/do_not_compact")
+        hold.touch()
+        with self.unwatched():
+            self.drop_all_points([healthy])
+            healthy.write(DATABASE, lines(range(100)), consistency="all")
+            healthy.kill()
+        healthy.start()
+        self.wait_readiness(healthy, "incomplete")
+        healthy.write(DATABASE, lines(range(100, 200)), consistency="all")
+        busy.flush_shard(1)
+        return healthy, busy, hold
+
+    def test_a_bar_ends_when_the_other_owner_has_compacted_its_deleted_points(self):
+        healthy, busy, hold = self.bar_by_deleted_points()
+        hold.unlink()
+
+        def is_ready():
+            busy.write(DATABASE, lines([200]), consistency="all")
+            return self.readiness(healthy.tcp) == "ok"
+        pc.wait_for("the bar ends", is_ready, 80, 1)
+        self.assertTrue(disk_kit.files_of(busy, DATABASE, 1, ".tsm"))
+        self.assert_calm_until("all points are there", lambda: healthy.count(DATABASE) == 201)
+
+    def test_the_advice_ends_a_bar_before_that_compaction(self):
+        healthy, _, _ = self.bar_by_deleted_points()
+        (cause,) = wait_status(self.cluster, "the bar", lambda found: codes(found) == {"shards-under-replicated"})["causes"]
+        self.assertRegex(cause["advice"], f"^restart {healthy.tcp}")
+        self.assertNotIn("influxd-ctl heal", cause["commands"])
+        disk_kit.restart(healthy)
+        self.wait_readiness(healthy, "ok")
+        self.assert_calm_until("all points are there", lambda: healthy.count(DATABASE) == 200)
 
 
 class Losses(DoubtCase):

@@ -75,6 +75,8 @@ constexpr Bug kBugs[] = {
     // The record of copies.
     {"DeleteLooksLikeLoss", "a node that restarts after a delete loses its clients", 0,
      "Absences.DeletesAtRandom"},
+    {"GrowthEndsLoss", "a restart after new writes passes for the return of a lost shard", 0,
+     "Absences.LostShardsAtRandom"},
     {"FirstListingProvesNothing", "a new leader overlooks a copy that has failed to open", 0,
      "Absences.LossesAtRandom"},
     // Engine adapter.

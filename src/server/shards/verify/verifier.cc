@@ -84,7 +84,6 @@ std::optional<VerificationBacklog> Verifier::backlog() const {
 void Verifier::Round(Term term, bool compares) {
   if (std::exchange(scheduled_term_, term) != term) {
     schedule_ = CheckSchedule(config_.verify_interval);
-    ledger_ = ShardLedger();
     noted_tally_ = nullptr;
   }
   const Instant began = env_.clock.Now();

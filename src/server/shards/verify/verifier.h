@@ -30,7 +30,6 @@
 #include "server/shards/job_store.h"
 #include "server/shards/verify/backlog.h"
 #include "server/shards/verify/check_schedule.h"
-#include "server/shards/verify/shard_ledger.h"
 
 namespace almanac::server {
 
@@ -121,7 +120,6 @@ class Verifier {
   /// Confined to Round(), of which one runs at a time.
   std::optional<Term> scheduled_term_;
   CheckSchedule schedule_;
-  ShardLedger ledger_;
   std::shared_ptr<const ShardTally> noted_tally_;  ///< The tally that the notes already reflect.
   Instant refreshed_at_ = Instant::min();
   std::map<ShardId, Instant> repaired_at_;

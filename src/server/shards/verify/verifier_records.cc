@@ -11,6 +11,7 @@
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "server/census/copy_review.h"
+#include "server/shards/losses/shard_ledger.h"
 #include "server/shards/verify/verifier.h"
 
 namespace almanac::server {
@@ -175,14 +176,11 @@ void Verifier::UpdateNotes() {
   const auto report = env_.report();
   const auto cluster = env_.store.cluster();
   if (cluster->feature_level() < model::NoteShards::kLevel) return;
-  const Instant now = env_.clock.Now();
-  const LedgerChanges changes = ledger_.Review(*cluster, *report, now);
-  const bool is_current = changes.commands.empty();
-  noted_tally_ = is_current && !ledger_.is_waiting() ? report->shards : nullptr;
-  for (const model::Command& command : changes.commands) {
+  const std::vector<model::Command> commands = LedgerCommands(*cluster, *report);
+  noted_tally_ = commands.empty() ? report->shards : nullptr;
+  for (const model::Command& command : commands) {
     if (!Commit(command)) break;
   }
-  if (changes.needs_statistics) static_cast<void>(RefreshStatistics(now, /*is_urgent=*/false));
 }
 
 }  // namespace almanac::server

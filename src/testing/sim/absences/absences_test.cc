@@ -112,5 +112,18 @@ TEST(Absences, LossesAtRandom) {
   EXPECT_GT(counts["a committed doubt was judged"], 0U);
 }
 
+TEST(Absences, LostShardsAtRandom) {
+  Counts counts =
+      RunWorlds(30, [](SimWorld& world, Counts& own) { CopyScenario(world, own).RunLostShard(); });
+  PrintCounts(counts);
+  EXPECT_GT(counts["a recorded loss was judged"], 0U);
+}
+
+TEST(Absences, ALateCompactionEndsABar) {
+  Counts counts = RunWorlds(
+      20, [](SimWorld& world, Counts& own) { CopyScenario(world, own).RunLateCompaction(); });
+  EXPECT_GT(counts["deleted points have barred a node"], 0U);
+}
+
 }  // namespace
 }  // namespace almanac::testing::sim::absences

@@ -1,13 +1,14 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Losses of single copies, and the deletes that look like them, while meta servers die.
+// Losses of copies and of shards, and the deletes that look like them, while meta servers die.
 //
 // Layer: testing/sim. Use it from a thread of a FiberScheduler.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -103,10 +104,68 @@ class CopyScenario {
     Heal();
   }
 
+  /// One owner restarts after a delete, while the other is too busy to compact its files.
+  void RunLateCompaction() {
+    Flush({&host(0), &host(1)});
+    Settle();
+    checker_.Exempt(kShard);
+    Delete(&host(1));
+    cluster_.Sleep(seconds(2));
+    Restart({&host(0)});
+    Settle();
+    if (!cluster_.ReadinessOf(host(0)).gets_clients()) Note("deleted points have barred a node");
+    if (has_record() && Chance(0.5)) EndServers();
+    if (Chance(0.7)) Flush({&host(1)});
+    Note("compaction", &host(1));
+    host(1).disk.copies.at(kShard).Compact();
+    // Without periodic statistics, the operator has to follow the advice.
+    if (!settings_.reads_statistics) Restart({&host(0)});
+    Settle();
+    Settle();
+    ExpectAllReady();
+  }
+
+  /// Every copy of a small shard is lost. Only the return of its files may end that.
+  void RunLostShard() {
+    const auto owners = Chance(0.7) ? std::vector{&host(2)} : std::vector{&host(1), &host(2)};
+    cluster_.AddShard(owners);
+    bool& takes_writes = cluster_.shards.at(kLostShard).takes_writes;
+    cluster_.Sleep(Between(world_.random(), seconds(1), seconds(5)));
+    takes_writes = false;
+    if (Chance(0.5)) Flush(owners, kLostShard);
+    Settle();
+    const bool fails_to_open = Chance(0.3);
+    takes_writes = has_record() && Chance(0.6) &&
+                   (fails_to_open ? settings_.reads_statistics : owners.size() == 1);
+    Note(std::string(fails_to_open ? "a shard fails to open" : "a shard is gone") +
+         (takes_writes ? " under writes" : ""));
+    std::map<Host*, Copy> saved;
+    cluster_.death_at_commit = 0.2;
+    Restart(owners, [&] {
+      checker_.NoteLoss(kLostShard);
+      for (Host* owner : owners) {
+        saved[owner] = owner->disk.copies.at(kLostShard);
+        owner->disk.copies.at(kLostShard).opened = Opening::kFails;
+        if (!fails_to_open) owner->disk.copies.erase(kLostShard);
+      }
+    });
+    Settle();
+    checker_.Expect(checker_.IsLost(kLostShard), host(2), "has lost a shard unnoticed");
+    if (!fails_to_open) UseLostShard(owners);
+    Note("the files return");
+    Restart(owners, [&] {
+      for (Host* owner : owners) owner->disk.copies[kLostShard] = saved.at(owner);
+    });
+    Settle();
+    checker_.Expect(!checker_.IsLost(kLostShard), host(2),
+                    "has its files back, but the loss stays");
+  }
+
  private:
   enum class Loss : std::uint8_t { kVanishes, kGoneAtStart, kFailsToOpen, kOpensWithoutFiles };
   static constexpr ShardId kShard{1};
   static constexpr ShardId kOtherShard{2};
+  static constexpr ShardId kLostShard{3};
 
   [[nodiscard]] bool Chance(double chance) const { return world_.random().Chance(chance); }
   [[nodiscard]] Host& host(std::size_t number) { return cluster_.hosts.at(number); }
@@ -149,15 +208,29 @@ class CopyScenario {
     Restart(Chance(0.7) ? std::vector{&victim} : std::vector{&victim, &host(1), &host(2)}, harm);
   }
 
+  void UseLostShard(const std::vector<Host*>& owners) {
+    bool& takes_writes = cluster_.shards.at(kLostShard).takes_writes;
+    for (int step = 0; step < 8; ++step) {
+      takes_writes = Chance(0.8);
+      Pause();
+      const std::uint64_t kind = world_.random().Below(6);
+      if (kind < 3) Restart({owners.at(kind % owners.size())});
+      if (kind == 3) Flush(owners, kLostShard);
+      if (kind == 4) EndServers();
+    }
+    takes_writes = false;
+    AwaitHandoff(kLostShard);
+  }
+
   void SetWrites(bool are_on) {
     Note(are_on ? "writes run" : "writes pause");
     shard().takes_writes = are_on;
   }
 
-  void Flush(const std::vector<Host*>& hosts) {
+  void Flush(const std::vector<Host*>& hosts, ShardId id = kShard) {
     for (Host* each : hosts) {
       Note("flush", each);
-      if (each->disk.copies.contains(kShard)) each->disk.copies.at(kShard).Flush();
+      if (each->disk.copies.contains(id)) each->disk.copies.at(id).Flush();
     }
   }
 
@@ -198,13 +271,14 @@ class CopyScenario {
     while (std::ranges::any_of(cluster_.hosts, has_queue)) cluster_.Sleep(milliseconds(200));
   }
 
-  void Delete() {
+  void Delete(const Host* busy = nullptr) {
     AwaitHandoff(kShard);
     Note("delete");
     shard().acknowledged.reset();
     for (Host* owner : shard().owners) {
       Copy& copy = owner->disk.copies.at(kShard);
-      copy.files = copy.log = {};
+      copy.Delete();
+      if (owner != busy) copy.Compact();
     }
   }
 

@@ -32,6 +32,15 @@ struct Copy {
   Opening opened = Opening::kWhole;  ///< Set it while the node is stopped.
   WallTime modified{};
   datanode::ShardCounters counters{};
+  std::uint64_t deleted_bytes = 0;  ///< Deleted points count in their files until a compaction.
+  std::uint64_t doubled_bytes = 0;  ///< The log that the node has found counts twice until a flush.
+
+  [[nodiscard]] std::uint64_t file_bytes() const {
+    return opened == Opening::kWhole ? files.count() * kPointBytes + deleted_bytes : 0;
+  }
+  [[nodiscard]] std::uint64_t log_bytes() const {
+    return log.count() * kPointBytes + doubled_bytes;
+  }
 
   /// What a query finds.
   [[nodiscard]] Points points() const {
@@ -39,13 +48,22 @@ struct Copy {
     return opened == Opening::kWhole ? files | log : log;
   }
   void Flush() {
-    if (opened == Opening::kWhole) files |= std::exchange(log, {});
+    if (opened != Opening::kWhole) return;
+    files |= std::exchange(log, {});
+    doubled_bytes = 0;
   }
+  void Delete() {
+    deleted_bytes = file_bytes();
+    doubled_bytes = 0;
+    files = log = {};
+  }
+  void Compact() { deleted_bytes = 0; }
 };
 
 struct Disk {
   std::map<ShardId, Copy> copies;
-  std::map<ShardId, bool> markers;  ///< Whether the present process has created each.
+  std::map<ShardId, bool> markers;    ///< Whether the present process has created each.
+  std::uint64_t rejected_writes = 0;  ///< By the present process.
 
   [[nodiscard]] Points PointsOf(ShardId shard) const {
     return copies.contains(shard) ? copies.at(shard).points() : Points();
@@ -54,7 +72,10 @@ struct Disk {
   /// Creates the copy if necessary. Returns false if it has failed to open.
   bool Write(ShardId shard, const Points& points, WallTime now) {
     Copy& copy = copies[shard];
-    if (copy.opened == Opening::kFails) return false;
+    if (copy.opened == Opening::kFails) {
+      ++rejected_writes;
+      return false;
+    }
     datanode::ShardCounters& counters = copy.counters;
     if ((copy.files | copy.log).none()) ++counters.fields_created;
     counters.stored = counters.log_writes = ++counters.requests;
@@ -66,7 +87,11 @@ struct Disk {
   }
 
   void Open() {
-    for (auto& [shard, copy] : copies) copy.counters = {.cache_writes = copy.log.count()};
+    for (auto& [shard, copy] : copies) {
+      copy.counters = {.cache_writes = copy.log.count()};
+      copy.doubled_bytes = copy.log.count() * kPointBytes;
+    }
+    rejected_writes = 0;
     for (auto& [marker, is_own] : markers) is_own = false;
   }
 
@@ -75,7 +100,7 @@ struct Disk {
     for (const auto& [shard, copy] : copies) {
       if (copy.opened == Opening::kFails) continue;
       held[shard] = {NodeId(), copy.log.any() ? "hot" : "cold", FormatGoTime(copy.modified),
-                     copy.points().count() * kPointBytes, ""};
+                     copy.file_bytes() + copy.log_bytes(), ""};
     }
     for (const auto& [marker, is_own] : markers) held[marker].size_bytes = kMarkerFileBytes + 6;
     return held;
@@ -86,8 +111,9 @@ struct Disk {
     for (const auto& [shard, copy] : copies) {
       if (copy.opened == Opening::kFails) continue;
       datanode::ShardCounters& shown = shards[shard] = copy.counters;
-      shown.cache_bytes = shown.log_bytes = copy.log.count() * kPointBytes;
-      if (copy.opened == Opening::kWhole) shown.file_bytes = copy.files.count() * kPointBytes;
+      shown.cache_bytes = copy.log.count() * kPointBytes;
+      shown.log_bytes = copy.log_bytes();
+      shown.file_bytes = copy.file_bytes();
       shown.files = shown.file_bytes > 0 ? 1 : 0;
     }
     for (const auto& [marker, is_own] : markers) {

@@ -32,7 +32,10 @@ inline server::DiskCalls CallsTo(std::deque<Host>& hosts) {
             return reach(address).map([&](Disk* disk) { disk->markers.erase(marker); });
           },
           [reach](const std::string& address, const datanode::ShardPath& shard) {
-            return reach(address).map([&](Disk* disk) { disk->copies.try_emplace(shard.id); });
+            return reach(address).and_then([&](Disk* disk) -> Status {
+              if (disk->copies[shard.id].opened != Opening::kFails) return {};
+              return Fail(ErrorCode::kInvalid, "the copy failed to open");
+            });
           }};
 }
 

@@ -6,6 +6,7 @@
 //   - A copy that no fault has harmed never costs its node the clients, nor counts as unreadable.
 //   - While a harmed copy lacks points, no committed doubt about it ends, and every leader obeys
 //   it.
+//   - A shard with an unharmed copy is never lost, and a loss lasts while its points are missing.
 //
 // Layer: testing/sim.
 #pragma once
@@ -16,6 +17,7 @@
 #include <string>
 #include <utility>
 
+#include "server/census/lost_shards.h"
 #include "testing/sim/absences/client.h"
 
 namespace almanac::testing::sim::absences {
@@ -34,6 +36,14 @@ class DoubtChecker {
   /// like a failure to open, until the drop reaches the metadata.
   void NoteEarlyDrop(const Host& host, ShardId shard) { dropped_.emplace(shard, host.id); }
 
+  /// Call it just before a fault that strikes every copy of the shard.
+  void NoteLoss(ShardId shard) { losses_[shard] = {cluster_.shards.at(shard).acknowledged}; }
+  [[nodiscard]] bool IsLost(ShardId shard) const {
+    return std::ranges::count(server::LostShards(*cluster_.metadata()), shard) > 0;
+  }
+  /// A healthy copy of the shard may be blamed, because another one still counts deleted points.
+  void Exempt(ShardId shard) { exempt_.insert(shard); }
+
   /// What the leader says of the copy, including kDamaged. There must be a leader.
   [[nodiscard]] server::fitness::Conditions ConditionsOf(const Host& host, ShardId shard) const {
     const auto report = cluster_.report();
@@ -47,6 +57,15 @@ class DoubtChecker {
 
   void Check() {
     for (const auto& [id, shard] : cluster_.shards) {
+      if (losses_.contains(id)) {
+        CheckLoss(id, losses_.at(id));
+        continue;
+      }
+      // A drop removes every copy before it changes the metadata.
+      const Host& last = *shard.owners.back();
+      Expect(!last.disk.copies.contains(id) || !IsLost(id), last,
+             "has a shard that counts as lost");
+      if (exempt_.contains(id)) continue;
       for (const Host* owner : shard.owners) {
         const auto harm = harms_.find({id, owner->id});
         if (harm != harms_.end()) {
@@ -80,6 +99,16 @@ class DoubtChecker {
            (is.Has(Condition::kDamaged) && cluster_.ReadinessOf(host).bar == Condition::kDamaged);
   }
 
+  void CheckLoss(ShardId id, Harm& loss) {
+    const SimShard& shard = cluster_.shards.at(id);
+    Points missing = loss.lost;
+    for (const Host* owner : shard.owners) missing &= ~owner->disk.PointsOf(id);
+    const bool is_lost = IsLost(id);
+    if (!std::exchange(loss.was_certain, is_lost) || missing.none()) return;
+    ++counts_["a recorded loss was judged"];
+    Expect(is_lost, *shard.owners.front(), "lacks the points of a shard whose loss has ended");
+  }
+
   void CheckHarmed(const Host& host, ShardId shard, Harm& harm) {
     if ((harm.lost & cluster_.shards.at(shard).acknowledged & ~host.disk.PointsOf(shard)).none())
       return;
@@ -107,6 +136,8 @@ class DoubtChecker {
   Counts& counts_;
   std::map<std::pair<ShardId, NodeId>, Harm> harms_;
   std::set<std::pair<ShardId, NodeId>> dropped_;
+  std::map<ShardId, Harm> losses_;
+  std::set<ShardId> exempt_;
 };
 
 }  // namespace almanac::testing::sim::absences

@@ -134,6 +134,10 @@ class Server final : public datanode::NodeCalls, public server::JobStore {
     datanode::NodeStatistics statistics{{State::kListed, {}, ""}, host.disk.Count()};
     statistics.clock = clock_.WallNow();
     statistics.started = host.started();
+    if (host.disk.rejected_writes > 0) {
+      statistics.write_errors = statistics.points_offered = host.disk.rejected_writes;
+      for (const auto& [id, copy] : statistics.shards) statistics.points_offered += copy.points;
+    }
     for (const auto& [key, queue] : host.queues) statistics.handoff.queues[key] = queue.counters;
     return statistics;
   }

@@ -17,7 +17,7 @@
 #include "server/census/lost_shards.h"
 #include "server/fitness/readiness.h"
 #include "server/fitness/standing.h"
-#include "server/shards/verify/shard_ledger.h"
+#include "server/shards/losses/shard_ledger.h"
 
 namespace almanac::server {
 namespace {
@@ -86,9 +86,9 @@ class DoubtsTest : public ::testing::Test {
   /// Returns the number of entries.
   std::size_t Round(std::vector<MissedWrite> missed = {}) {
     Observe(std::move(missed));
-    const LedgerChanges changes = ShardLedger().Review(*cluster_, report_, Instant());
-    for (const model::Command& command : changes.commands) Commit(command);
-    return changes.commands.size();
+    const std::vector<model::Command> commands = LedgerCommands(*cluster_, report_);
+    for (const model::Command& command : commands) Commit(command);
+    return commands.size();
   }
 
   /// The node's readiness, and the conditions of its copy.
@@ -156,14 +156,7 @@ TEST_F(DoubtsTest, AShardThatVanishesBetweenItsFirstListingAndItsNoteIsLost) {
     if (has_held) copies_ = {{kA, kNewlyWritten}, {kB, kNewlyWritten}};
     Observe();
     copies_ = {{kA, std::nullopt}, {kB, std::nullopt}};
-    ShardLedger ledger;
-    // The listings here come without a start time, for which the ledger waits a few seconds.
-    for (int minute = 0; minute < 3; ++minute) {
-      Observe();
-      const Instant now = Instant() + std::chrono::minutes(minute);
-      const LedgerChanges changes = ledger.Review(*cluster_, report_, now);
-      for (const model::Command& command : changes.commands) Commit(command);
-    }
+    Round();
     EXPECT_EQ(LostShards(*cluster_).size(), has_held ? 1U : 0U);
     EXPECT_EQ(Round(), 0U);
   }
@@ -229,6 +222,43 @@ TEST_F(DoubtsTest, AWitnessTellsADeleteFromFilesThatWereNotLoaded) {
   EXPECT_EQ(after(kNewlyWritten, false), "ok: ");
   EXPECT_EQ(after({}, true), "ok: (guarded)");
   EXPECT_EQ(after(kFlushed, false), "incomplete: unreadable, unloaded(guarded)");
+}
+
+TEST_F(DoubtsTest, OnlyAWitnessWhoseFilesShrinkEnoughTakesBackItsTestimony) {
+  const auto after = [this](std::uint64_t file_bytes, bool restarts) {
+    Begin();
+    Restart(kA, Counters{.cache_bytes = 100, .cache_writes = 1});
+    Round();
+    RestartServer();
+    copies_[kB] = Counters{.file_bytes = file_bytes, .files = 1};
+    if (restarts) Restart(kB, copies_[kB]);
+    Round();
+    // Later writes are no evidence.
+    copies_[kA] = Counters{.cache_bytes = 100'000, .cache_writes = 1};
+    Round();
+    return Judged(kA);
+  };
+  EXPECT_EQ(after(200, false), "ok: unloaded");
+  EXPECT_EQ(after(200, true), "incomplete: unreadable, unloaded");
+  EXPECT_EQ(after(4000, false), "incomplete: unreadable, unloaded");
+  EXPECT_EQ(after(9000, false), "incomplete: unreadable, unloaded");
+}
+
+TEST_F(DoubtsTest, ALossOfOneCopyAfterTheOtherOutlastsEqualReplicasAndChangesOfOwners) {
+  Begin();
+  for (const NodeId node : {kA, kB}) {
+    EXPECT_TRUE(LostShards(*cluster_).empty());
+    Restart(node, std::nullopt);
+    Round();
+    copies_[node] = kFlushed;
+    Round();
+  }
+  Commit(CleanComparison());
+  Round();
+  EXPECT_EQ(Judged(kA) + Judged(kB), "ok: ok: ");
+  Commit(model::RemoveShardOwner{kShard, kA});
+  Round();
+  EXPECT_EQ(LostShards(*cluster_), std::vector{kShard});
 }
 
 TEST_F(DoubtsTest, OnlyARepairOrAComparisonThatBeganLaterClosesADoubt) {

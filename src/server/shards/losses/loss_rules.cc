@@ -1,0 +1,291 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/shards/losses/loss_rules.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "base/planted.h"
+#include "datanode/copy_signs.h"
+#include "model/lookups.h"
+#include "server/census/copy_review.h"
+#include "server/census/lost_shards.h"
+
+namespace almanac::server {
+namespace {
+
+using datanode::kBytesWithoutAPointMax;
+using model::DoubtCause;
+using model::ShardPresence;
+
+/// What is known of one owner's copy.
+struct OwnedCopy {
+  const DataNodeReport& node;
+  model::CopyState committed;
+  model::CopyState reviewed;
+  const ListedCopy* listed = nullptr;  ///< In the node's last listing, however old that is.
+  bool is_displaced = false;
+  /// The listing comes from the node's present process, and the leader has identified its disk.
+  bool is_current = false;
+
+  [[nodiscard]] bool is_witness() const { return is_current && !is_displaced; }
+  [[nodiscard]] bool lists_points() const { return listed != nullptr && listed->has_points(); }
+  /// The start of the present process by its own clock, or 0 if that is unknown.
+  [[nodiscard]] std::int64_t started() const {
+    return node.reading.value ? StartOf(*node.reading.value) : 0;
+  }
+};
+
+bool HasHeldPointsIn(const model::Cluster& then, ShardId shard, const model::ShardOwners& owners) {
+  return HasHadPoints(then, shard) || std::ranges::any_of(owners.list(), [&](const auto& owner) {
+           return HasGoneUnlisted(
+               StateOfCopy(model::ObservationsOf(then).copies, shard, owner.node_id));
+         });
+}
+
+class LossRules {
+ public:
+  LossRules(const model::Cluster& cluster, const CensusReport& report, const model::Shard& shard,
+            model::ShardNote note)
+      : cluster_(cluster), note_(std::move(note)) {
+    for (const model::ShardOwner& owner : shard.owners) {
+      const NodeId id = owner.node_id;
+      const DataNodeReport* node = report.Find(id);
+      if (node == nullptr) {
+        knows_all_owners_ = false;
+        continue;
+      }
+      copies_.push_back(
+          {*node, StateOfCopy(model::ObservationsOf(cluster_).copies, shard.id, id),
+           StateOfCopy(report, cluster_, shard.id, id),
+           node->listing ? node->listing->Find(shard.id) : nullptr,
+           model::DisksOf(cluster_).IsDisplaced(shard.id, id),
+           node->is_listed() && !node->is_starting && !HasUnrecordedDisk(cluster_, *node)});
+    }
+  }
+
+  model::ShardNote Run(OtherHolders others) && {
+    if (note_.presence == ShardPresence::kLost) {
+      ReviewReturn();
+    } else if (note_.presence == ShardPresence::kGivenUp) {
+      if (LargestSize() > kBytesWithoutAPointMax && !others.has_job) NoteWritten();
+    } else if (IsLost(others)) {
+      NoteLost();
+    } else {
+      UpdateSize(others);
+    }
+    return std::move(note_);
+  }
+
+ private:
+  template <typename Test>
+  [[nodiscard]] bool All(Test test) const {
+    return knows_all_owners_ && !copies_.empty() && std::ranges::all_of(copies_, test);
+  }
+  [[nodiscard]] bool had_points() const { return note_.bytes > kBytesWithoutAPointMax; }
+
+  /// Whether the node's last listing shows the copy on its own disk.
+  [[nodiscard]] bool IsShown(const OwnedCopy& copy) const {
+    return copy.listed != nullptr && !IsDisplaced(cluster_, copy.node, note_.shard) &&
+           !copy.node.is_starting;
+  }
+
+  [[nodiscard]] std::uint64_t LargestSize() const {
+    std::uint64_t bytes = 0;
+    for (const OwnedCopy& copy : copies_) {
+      if (IsShown(copy)) bytes = std::max(bytes, copy.listed->bytes);
+    }
+    return bytes;
+  }
+
+  /// Whether the owner runs without the shard's points, and no delete explains that.
+  [[nodiscard]] bool IsAbsent(const OwnedCopy& copy) const {
+    if (!copy.is_witness()) return copy.is_current;
+    const NodeId id = copy.node.node.id;
+    if (copy.listed != nullptr) {
+      // A copy that had only a log is still listed after the loss of that log.
+      return had_points() && !copy.lists_points() && !copy.listed->has_error &&
+             HasLostLogSince(cluster_, id, note_.shard, note_.modified_at);
+    }
+    if (HasGoneUnlisted(copy.reviewed)) return true;
+    // The copy has no baseline, so the listing must be newer than the shard's first points.
+    const model::Cluster& then = *copy.node.listing->cluster;
+    const model::ShardView shard = model::FindShard(then, note_.shard);
+    return shard && shard.owners->Contains(id) && HasHeldPointsIn(then, note_.shard, *shard.owners);
+  }
+
+  /// Whether the review has just opened the doubt that leaves no owner with the earlier points.
+  /// Older doubts alone prove nothing, because they stay open after the files have returned.
+  [[nodiscard]] bool HasLastCopyGone() const {
+    bool is_new = false;
+    bool is_certain = false;
+    const bool are_all_gone = All([&](const OwnedCopy& copy) {
+      bool is_gone = IsAbsent(copy);
+      is_certain = is_certain || is_gone;
+      for (const model::Doubt& doubt : copy.reviewed.doubts) {
+        // A delete before a restart also lets every replica begin empty.
+        const bool is_suspicion = doubt.cause == DoubtCause::kRecreated && copies_.size() > 1;
+        // A copy that has opened whole keeps the suspicion, with the start of an earlier process.
+        const bool has_begun_empty = doubt.started != 0 && doubt.started == copy.started();
+        if (!ConcernsEarlierPoints(doubt.cause) || (is_suspicion && !has_begun_empty)) continue;
+        is_gone = true;
+        is_certain = is_certain || !is_suspicion;
+        is_new = is_new || std::ranges::count(copy.committed.doubts, doubt.seen_at,
+                                              &model::Doubt::seen_at) == 0;
+      }
+      return is_gone && copy.node.listing != nullptr;
+    });
+    return are_all_gone && is_new && is_certain;
+  }
+
+  [[nodiscard]] bool IsLost(OtherHolders others) const {
+    if (All(&OwnedCopy::is_displaced)) return had_points() && !others.has_job;
+    if (others.has_unowned_copy) return false;
+    if (cluster_.feature_level() >= model::NoteCopies::kLevel && HasLastCopyGone()) return true;
+    return !others.has_job && All([this](const OwnedCopy& copy) { return IsAbsent(copy); });
+  }
+
+  void NoteWritten() {
+    note_.presence = ShardPresence::kWritten;
+    note_.bytes = LargestSize();
+    note_.new_bytes = 0;
+    note_.modified_at = 0;
+    for (const OwnedCopy& copy : copies_) {
+      if (IsShown(copy)) note_.modified_at = std::max(note_.modified_at, copy.listed->modified_at);
+    }
+  }
+
+  /// Follows the size within a factor of two, so that a growing shard needs few log entries.
+  void UpdateSize(OtherHolders others) {
+    const std::uint64_t bytes = LargestSize();
+    const bool has_points = bytes > kBytesWithoutAPointMax;
+    // During a job, the owners do not show whether the shard has points.
+    if (others.has_job && !(had_points() && has_points)) return;
+    const auto is_present = [this](const OwnedCopy& copy) {
+      return IsShown(copy) && !IsAbsent(copy);
+    };
+    const auto has_time = [this](const OwnedCopy& copy) {
+      return IsShown(copy) && copy.listed->modified_at > 0;
+    };
+    const auto is_measured = [this](const OwnedCopy& copy) {
+      return IsAbsent(copy) ||
+             (copy.is_current && copy.listed != nullptr && !copy.listed->has_error);
+    };
+    if (std::ranges::none_of(copies_, is_present)) return;
+    if (bytes / 2 > note_.bytes || (!had_points() && bytes > note_.bytes) ||
+        (bytes < note_.bytes / 2 && All(is_measured)) ||
+        (note_.modified_at == 0 && std::ranges::any_of(copies_, has_time))) {
+      NoteWritten();
+    }
+  }
+
+  /// A log's size proves nothing, because a flush that no listing has seen may have replaced it.
+  [[nodiscard]] std::uint64_t LeastSizeOfLostFiles() const {
+    const model::Doubt* doubt = FindDoubt(copies_.front().reviewed, DoubtCause::kUnopened);
+    if (copies_.size() == 1 && doubt != nullptr && doubt->bytes > 0) return doubt->bytes;
+    const bool had_files = std::ranges::any_of(copies_, [this](const OwnedCopy& copy) {
+      return HistoryOfFiles(cluster_, copy.node.node.id, note_.shard).has_had_files;
+    });
+    return had_files ? note_.bytes / 2 : 0;
+  }
+
+  /// Raises the note's time to the owners' starts and markers, which use the same clocks as their
+  /// files. RuleOut() must follow for each copy that writes have created again.
+  void AdvanceTime() {
+    for (const OwnedCopy& copy : copies_) {
+      if (!copy.is_witness()) continue;
+      note_.modified_at = std::max(note_.modified_at, copy.started());
+      if (copy.lists_points()) continue;
+      for (const ListedCopy& marker : copy.node.listing->markers) {
+        note_.modified_at = std::max(note_.modified_at, marker.modified_at);
+      }
+    }
+  }
+
+  /// Keeps a copy that lacks the lost points from passing for them later, whatever its clock shows.
+  void RuleOut(const ListedCopy& listed) {
+    if (listed.modified_at > 0) {
+      note_.modified_at = std::min(note_.modified_at, listed.modified_at - 1);
+    }
+    if (listed.bytes / 2 > note_.new_bytes || note_.new_bytes <= kBytesWithoutAPointMax) {
+      note_.new_bytes = listed.bytes;
+    }
+  }
+
+  void NoteLost() {
+    note_.presence = ShardPresence::kLost;
+    if (All(&OwnedCopy::is_displaced)) {
+      note_.modified_at = 0;
+      return;
+    }
+    note_.bytes = std::max(2 * LeastSizeOfLostFiles(), kBytesWithoutAPointMax + 1);
+    note_.modified_at = std::max<std::int64_t>(note_.modified_at, 1);
+    note_.new_bytes = 0;
+    AdvanceTime();
+    for (const OwnedCopy& copy : copies_) {
+      if (copy.lists_points()) RuleOut(*copy.listed);
+    }
+  }
+
+  [[nodiscard]] bool IsOlderThanLoss(const OwnedCopy& copy) const {
+    const std::int64_t time = copy.listed->modified_at;
+    return time > 0 && time <= note_.modified_at && (copy.started() == 0 || time < copy.started());
+  }
+
+  /// A process that fails to open a copy rejects all its writes. So whatever the next process has
+  /// loaded from its disk is older than the loss, even if writes have reached it since.
+  [[nodiscard]] bool WasRepaired(const OwnedCopy& copy) const {
+    if (FindRejection(copy.committed) == nullptr || note_.new_bytes > kBytesWithoutAPointMax ||
+        !copy.node.reading.value) {
+      return false;
+    }
+    const datanode::ShardCounters* counters = copy.node.reading.value->Find(note_.shard);
+    return counters != nullptr && !WasReopened(*counters) &&
+           (HasReplayedLog(*counters) || (counters->files > 0 && counters->fields_created == 0));
+  }
+
+  [[nodiscard]] bool HasReturned(const OwnedCopy& copy) const {
+    if (!copy.is_witness() || !copy.lists_points()) return false;
+    if (PLANTED(GrowthEndsLoss) && copy.started() > note_.modified_at &&
+        copy.listed->bytes > 2 * note_.new_bytes + note_.bytes / 2) {
+      return true;
+    }
+    // A node sets a damaged file aside, and opens the rest of the copy at its next start.
+    return copy.listed->bytes >= note_.bytes / 2 && (IsOlderThanLoss(copy) || WasRepaired(copy));
+  }
+
+  void ReviewReturn() {
+    if (All(&OwnedCopy::is_displaced)) note_.modified_at = 0;
+    if (note_.modified_at == 0) return;
+    if (std::ranges::any_of(copies_, [this](const OwnedCopy& copy) { return HasReturned(copy); })) {
+      return NoteWritten();
+    }
+    std::vector<const ListedCopy*> later;
+    for (const OwnedCopy& copy : copies_) {
+      // A copy with an open rejection still awaits the statistics that decide.
+      if (copy.is_current && copy.lists_points() && FindRejection(copy.reviewed) == nullptr &&
+          (copy.is_displaced || !IsOlderThanLoss(copy))) {
+        later.push_back(copy.listed);
+      }
+    }
+    // The loss may have been recorded before the owners' starts were known.
+    if (note_.new_bytes <= kBytesWithoutAPointMax && All(&OwnedCopy::is_current)) AdvanceTime();
+    for (const ListedCopy* listed : later) RuleOut(*listed);
+  }
+
+  const model::Cluster& cluster_;
+  model::ShardNote note_;
+  std::vector<OwnedCopy> copies_;
+  bool knows_all_owners_ = true;
+};
+
+}  // namespace
+
+model::ShardNote ReviewLoss(const model::Cluster& cluster, const CensusReport& report,
+                            const model::Shard& shard, model::ShardNote note, OtherHolders others) {
+  return LossRules(cluster, report, shard, std::move(note)).Run(others);
+}
+
+}  // namespace almanac::server

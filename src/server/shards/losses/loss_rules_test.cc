@@ -1,0 +1,294 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// When a shard is lost, and what ends the loss.
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "base/go/go_time.h"
+#include "datanode/marker.h"
+#include "model/apply/apply.h"
+#include "model/commands.h"
+#include "model/conditions/observations.h"
+#include "server/census/copy_review.h"
+#include "server/census/lost_shards.h"
+#include "server/fitness/standing.h"
+#include "server/shards/losses/shard_ledger.h"
+
+namespace almanac::server {
+namespace {
+
+/// One node with one shard. Each review is the first of a new leader, unless `has_one_leader_`.
+class ShardLedgerTest : public ::testing::Test {
+ protected:
+  ShardLedgerTest() {
+    Commit(model::CreateDataNode{"a:8086", "a:8088"});
+    Commit(model::CreateDatabase{"db", model::RetentionPolicySpec{"rp", 0, 0, 1}});
+    Commit(model::CreateShardGroup{"db", "rp", 0});
+    Commit(model::RecordDisk{kNode, 0, epoch_});
+    Restart();
+  }
+
+  void Commit(const model::Command& command) {
+    model::EntryContext entry;
+    entry.log_index = index_ = index_.Next();
+    const model::Applied applied = model::Apply(cluster_, command, entry);
+    EXPECT_EQ(applied.outcome.error, "");
+    cluster_ = applied.next;
+  }
+  void Restart() {
+    started_ = ++wall_;
+    has_begun_empty_ = false;
+  }
+  void Write(std::uint64_t bytes) {
+    has_begun_empty_ = has_begun_empty_ || !bytes_;
+    bytes_ = bytes_.value_or(0) + bytes;
+    modified_ = ++wall_;
+  }
+
+  void Observe() {
+    const auto time = [](std::int64_t second) { return WallTime{second * 1'000'000'000}; };
+    std::map<ShardId, datanode::HeldShard> listed;
+    if (bytes_) listed[kShard] = {kNode, "hot", FormatGoTime(time(modified_)), *bytes_, ""};
+    listed[datanode::MarkerOf(epoch_)] = {kNode, "cold", "", 6, ""};
+    ShardListing listing{{}, 0, Instant(), cluster_};
+    listing.Fill(kNode, listed, nullptr, Instant());
+    datanode::NodeStatistics statistics{{datanode::HandoffQueues::State::kListed, {}, ""}};
+    statistics.started = time(started_);
+    if (bytes_) {
+      statistics.shards[kShard] = {
+          .fields_created = has_begun_empty_ ? 1U : 0U,
+          .cache_bytes = *bytes_ - file_bytes_,
+          .file_bytes = file_bytes_,
+          .files = file_bytes_ > 0 ? 1U : 0U,
+          .cache_writes = !has_begun_empty_ && *bytes_ > file_bytes_ ? 1U : 0U};
+    }
+    const CopyReview last = has_one_leader_ && report_.review ? *report_.review : CopyReview();
+    report_ = {cluster_, {DataNodeReport()}, nullptr};
+    report_.taken_at_wall = time(++wall_);
+    report_.nodes[0].node.id = kNode;
+    report_.nodes[0].listing = std::make_shared<const ShardListing>(listing);
+    report_.nodes[0].reading = {std::make_shared<const datanode::NodeStatistics>(statistics),
+                                Instant()};
+    report_.review = std::make_shared<const CopyReview>(ReviewCopies(last, report_));
+  }
+
+  /// Commits what the ledger finds, and returns the shard's presence, or "none".
+  std::string Review() {
+    Observe();
+    for (const auto& command : LedgerCommands(*cluster_, report_)) Commit(command);
+    const model::ShardNote* note = model::ObservationsOf(*cluster_).notes.Find(kShard);
+    return note == nullptr ? "none" : std::string(model::Name(note->presence));
+  }
+
+  void NoteRejection() {
+    const model::Doubt doubt = NewRejection(report_, StartOf(*report_.nodes[0].reading.value));
+    Commit(model::NoteCopies{.changes = {{.shard = kShard, .node = kNode, .opened = {doubt}}}});
+  }
+
+  void LoseTheShard() {
+    Write(100'000);
+    EXPECT_EQ(Review(), "written");
+    Restart();
+    bytes_.reset();
+    EXPECT_EQ(Review(), "lost");
+  }
+
+  static constexpr NodeId kNode{1};
+  static constexpr ShardId kShard{1};
+  std::shared_ptr<const model::Cluster> cluster_ =
+      model::BootstrapCluster({}, "m", "m", model::kSupportedLevel);
+  CensusReport report_;
+  std::optional<std::uint64_t> bytes_;
+  std::uint64_t file_bytes_ = 0;
+  std::uint64_t epoch_ = 1;
+  bool has_one_leader_ = false;
+  bool has_begun_empty_ = false;
+  LogIndex index_;
+  std::int64_t wall_ = 1000;
+  std::int64_t started_ = 0;
+  std::int64_t modified_ = 0;
+};
+
+TEST_F(ShardLedgerTest, AShardThatWasNeverWrittenIsNotLost) { EXPECT_EQ(Review(), "none"); }
+
+TEST_F(ShardLedgerTest, ALossEndsWhenTheOldFilesReturn) {
+  LoseTheShard();
+  EXPECT_EQ(fitness::TallyShards(report_).unavailable, 1U);
+  const std::int64_t old = started_ - 1;
+  Write(100);
+  EXPECT_EQ(Review(), "lost");
+  Restart();
+  bytes_ = 100'000;
+  modified_ = old;
+  EXPECT_EQ(Review(), "written");
+}
+
+TEST_F(ShardLedgerTest, ARepairedCopyMayBeWrittenBeforeItIsListed) {
+  LoseTheShard();
+  NoteRejection();
+  EXPECT_EQ(Review(), "lost");
+  Restart();
+  bytes_ = 100'000;
+  Write(100);
+  EXPECT_EQ(Review(), "written");
+  EXPECT_EQ(Review(), "written");
+}
+
+TEST_F(ShardLedgerTest, ARejectionProvesNothingAfterAStartWithoutTheFiles) {
+  LoseTheShard();
+  NoteRejection();
+  Restart();
+  EXPECT_EQ(Review(), "lost");
+  Write(100'000);
+  Restart();
+  EXPECT_EQ(Review(), "lost");
+}
+
+TEST_F(ShardLedgerTest, TheRepairOfALaterCopyDoesNotEndALoss) {
+  LoseTheShard();
+  Write(100'000);
+  EXPECT_EQ(Review(), "lost");
+  Restart();
+  bytes_.reset();
+  EXPECT_EQ(Review(), "lost");
+  NoteRejection();
+  Restart();
+  bytes_ = 100'000;
+  EXPECT_EQ(Review(), "lost");
+}
+
+TEST_F(ShardLedgerTest, GrowthAcrossARestartDoesNotEndALoss) {
+  LoseTheShard();
+  for (const std::uint64_t bytes : {100'000U, 1'000'000U, 0U}) {
+    Write(bytes);
+    Restart();
+    EXPECT_EQ(Review(), "lost");
+    EXPECT_EQ(Review(), "lost");
+  }
+}
+
+TEST_F(ShardLedgerTest, AClockThatIsSetBackDoesNotEndALoss) {
+  LoseTheShard();
+  wall_ = 100;
+  Restart();
+  Write(100'000);
+  EXPECT_EQ(Review(), "lost");
+  Restart();
+  EXPECT_EQ(Review(), "lost");
+}
+
+TEST_F(ShardLedgerTest, ALossLastsUntilAllFilesOpen) {
+  has_one_leader_ = true;
+  file_bytes_ = 100'000;
+  LoseTheShard();
+  for (const std::uint64_t bytes : {90'000U, 100'000U}) {
+    Restart();
+    bytes_ = file_bytes_ = bytes;
+    EXPECT_EQ(Review(), bytes == 100'000 ? "written" : "lost");
+  }
+}
+
+TEST_F(ShardLedgerTest, AWriteBeforeTheCommitDoesNotHideALoss) {
+  has_one_leader_ = true;
+  Write(100);
+  Observe();
+  bytes_.reset();
+  Observe();
+  Write(100);
+  Observe();
+  EXPECT_EQ(Review(), "lost");
+  EXPECT_EQ(Review(), "lost");
+  EXPECT_EQ(model::DoubtsAsOf(*cluster_, kShard), LogIndex());
+}
+
+TEST_F(ShardLedgerTest, AWriteBeforeTheFirstListingDoesNotHideALoss) {
+  Write(100);
+  EXPECT_EQ(Review(), "written");
+  Restart();
+  bytes_.reset();
+  Write(100);
+  EXPECT_EQ(Review(), "lost");
+}
+
+TEST_F(ShardLedgerTest, TheDiskThatHasLostAShardDoesNotBringItBack) {
+  LoseTheShard();
+  Commit(model::RecordDisk{kNode, 1, epoch_ = 2, model::DiskKind::kNew});
+  EXPECT_EQ(Review(), "lost");
+  Commit(model::RecordDisk{kNode, 2, epoch_ = 3, model::DiskKind::kOld, 1});
+  Write(100);
+  EXPECT_EQ(Review(), "lost");
+}
+
+TEST_F(ShardLedgerTest, OneReviewYieldsAllEntries) {
+  model::NoteShards unknown;
+  for (std::uint64_t id = 2; id < 25'000; ++id) unknown.notes.push_back({ShardId(id)});
+  Commit(unknown);
+  Observe();
+  EXPECT_EQ(LedgerCommands(*cluster_, report_).size(), 3U);
+  Review();
+  EXPECT_TRUE(model::ObservationsOf(*cluster_).notes.empty());
+}
+
+TEST_F(ShardLedgerTest, NewWritesDoNotEndALoss) {
+  LoseTheShard();
+  for (int i = 0; i < 10; ++i) {
+    Write(200'000);
+    EXPECT_EQ(Review(), "lost");
+  }
+  Restart();
+  Write(100);
+  EXPECT_EQ(Review(), "lost");
+  EXPECT_EQ(LostShards(*cluster_), std::vector{kShard});
+}
+
+TEST_F(ShardLedgerTest, AnOnlyCopyIsLostUntilItsDiskReturnsWhateverIsWrittenMeanwhile) {
+  Write(100'000);
+  EXPECT_EQ(Review(), "written");
+  Restart();
+  Write(100'000);
+  Commit(model::RecordDisk{kNode, 1, epoch_ = 2, model::DiskKind::kNew});
+  EXPECT_EQ(Review(), "lost");
+  Restart();
+  Write(1'000'000);
+  EXPECT_EQ(Review(), "lost");
+  Commit(model::RecordDisk{kNode, 2, epoch_ = 3, model::DiskKind::kOld, 1});
+  EXPECT_EQ(Review(), "written");
+}
+
+TEST_F(ShardLedgerTest, NeitherAFlushNorADeleteIsALoss) {
+  Write(100'000);
+  EXPECT_EQ(Review(), "written");
+  Restart();
+  bytes_ = file_bytes_ = 1000;
+  Write(0);
+  EXPECT_EQ(Review(), "written");
+  Restart();
+  EXPECT_EQ(Review(), "written");
+  bytes_ = file_bytes_ = 0;
+  Write(0);
+  EXPECT_EQ(Review(), "written");
+}
+
+TEST_F(ShardLedgerTest, AShardThatWasGivenUpCanBeLostAgain) {
+  LoseTheShard();
+  Commit(model::GiveUpShards{{kShard}});
+  EXPECT_EQ(Review(), "given-up");
+  EXPECT_EQ(fitness::TallyShards(report_).unavailable, 0U);
+  LoseTheShard();
+}
+
+TEST_F(ShardLedgerTest, ALossEndsWithItsGroup) {
+  LoseTheShard();
+  Commit(model::DeleteShardGroup{"db", "rp", ShardGroupId(1)});
+  EXPECT_TRUE(LostShards(*cluster_).empty());
+  EXPECT_EQ(Review(), "none");
+}
+
+}  // namespace
+}  // namespace almanac::server

@@ -1,0 +1,22 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns the census's review of the copies (census/copy_review.h), and the notes on shards that
+// follow from it (loss_rules.h), into log entries.
+//
+// Layer: server/shards. Pure. It visits every shard group, so call it on a worker thread.
+#pragma once
+
+#include <vector>
+
+#include "model/commands.h"
+#include "server/census/census_report.h"
+
+namespace almanac::server {
+
+/// Returns the commands that bring `cluster`, which is at least as new as the report, up to date.
+/// Commit them in order, and stop at a failure. From level kDoubts on, there is usually only one.
+[[nodiscard]] std::vector<model::Command> LedgerCommands(const model::Cluster& cluster,
+                                                         const CensusReport& report);
+
+}  // namespace almanac::server
