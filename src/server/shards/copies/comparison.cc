@@ -8,6 +8,7 @@
 
 #include "server/shards/copies/compared_copy.h"
 #include "server/shards/copies/join_plan.h"
+#include "server/shards/copies/round_pace.h"
 #include "server/shards/copies/type_check.h"
 #include "server/shards/copies/value_writer.h"
 #include "tsm/tombstones.h"
@@ -19,9 +20,6 @@ using Value = ValueBatch::Value;
 
 /// A join ends early if a compaction removes a file before its stream is open.
 constexpr int kJoinsMax = 4;
-
-/// Rounds that each take more than this share of the previous one would need too many flushes.
-constexpr int kRoundPercentMax = 90;
 
 class Comparison {
  public:
@@ -133,8 +131,8 @@ class Comparison {
     return tl::unexpected(Failure{Outcome::kRetry, "the data nodes keep compacting the shard"});
   }
 
-  /// Limits the writing of a round by the time in which its values arrived. There is no limit if
-  /// the destination also lacks older files, because it must not join without them.
+  /// Lets a round end early if clients outrun it. It must not if the destination also lacks older
+  /// files, because that copy must not join without them.
   void LimitRound() {
     const Delivery* last = operation_.task.FindDelivery(pair_.source, pair_.destination);
     if (!options_.is_round || last == nullptr) return;
@@ -142,8 +140,7 @@ class Comparison {
       return file.modified.last < last->known_until && !last->contents.contains(file.content);
     };
     if (std::ranges::any_of(copies_.source.files(), was_left_out)) return;
-    writing_left_ = std::max<Duration>((delivery_.read_at - last->read_at) / 100 * kRoundPercentMax,
-                                       tuning_.round_time_min);
+    pace_ = RoundPace(Now(), delivery_.read_at - last->read_at);
   }
 
   /// Plans a join, and streams the files that it needs and that only an earlier task has read.
@@ -252,7 +249,11 @@ class Comparison {
     }
     rechecked_at_ = Now();
     recheck_after_ = tuning_.recheck_interval;
-    return {};
+    pace_.NoteRecheck(copies_.source.reader().streams(), copies_.source.files(), writer_.written(),
+                      rechecked_at_);
+    if (!pace_.is_outrun()) return {};
+    operation_.task.deliveries.at({pair_.source, pair_.destination}).is_outrun = true;
+    return tl::unexpected(Failure{Outcome::kOutrun, "clients write faster than the merge"});
   }
 
   Attempt<> Settle(const ValueBatch& batch) {
@@ -367,17 +368,10 @@ class Comparison {
     }
     Attempt<> step = PrepareWrites();
     const ColumnName* current = nullptr;
-    Instant resumed_at = Now();
     for (std::size_t i = 0; step && i < values.size(); ++i) {
       if (!IsToBeWritten(values[i])) continue;
-      if (writer_.is_flushed() && Now() - resumed_at > writing_left_) {
-        operation_.task.deliveries.at({pair_.source, pair_.destination}).is_outrun = true;
-        return tl::unexpected(Failure{Outcome::kOutrun, "clients write faster than the merge"});
-      }
       if (writer_.is_flushed() && Now() - rechecked_at_ > recheck_after_) {
-        writing_left_ -= Now() - resumed_at;
         step = RecheckValues(batch, values.subspan(i));
-        resumed_at = Now();
         if (!step || !IsToBeWritten(values[i])) continue;
       }
       const ColumnName& name = batch.NameOf(values[i]);
@@ -385,7 +379,6 @@ class Comparison {
       if (step) step = writer_.Add(values[i].time, values[i].bits, batch.TextOf(values[i]));
     }
     if (step) step = writer_.Flush();
-    writing_left_ -= Now() - resumed_at;
     return step;
   }
 
@@ -400,7 +393,7 @@ class Comparison {
   MergeReport report_;
   std::uint64_t surplus_ = 0;
   Delivery delivery_;
-  Duration writing_left_ = Duration::max();  ///< Without the rechecks.
+  RoundPace pace_;
   bool is_equal_ = false;  ///< No value has differed, not even one that a recheck has excused.
   JoinPosition position_;
   KnownFiles unchecked_;  ///< The source's files in the join, until the first write.

@@ -44,8 +44,6 @@ struct Tuning {
   Duration recheck_interval = std::chrono::seconds(2);
   /// A tail has no recheck, so after this time a comparison takes over.
   Duration tail_time_max = std::chrono::seconds(5);
-  /// A round may write for at least this long before it counts as outrun.
-  Duration round_time_min = std::chrono::seconds(5);
   /// How long a write in flight may take to reach the second copy.
   Duration settle_time = std::chrono::milliseconds(100);
   Duration flush_patience = std::chrono::seconds(15);

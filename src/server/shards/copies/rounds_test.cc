@@ -18,10 +18,6 @@ class Rounds : public FileCopiesTest {
     Fill(s_, Integers(key_, 0, 500));
     EXPECT_EQ(Upload().outcome, Outcome::kDone);
   }
-  /// Each write request then takes three seconds.
-  void SlowDownWrites() {
-    d_.on_write = [this] { nodes_.clock.Advance(std::chrono::seconds(3)); };
-  }
 
   const std::string key_ = "m#!~#v";
   const MergeOptions round_{.mode = Mode::kSourceWins, .is_round = true};
@@ -107,25 +103,58 @@ TEST_F(Rounds, AComparisonInPlaceOfATailRechecksOnlyAfterTheTimeOfATail) {
   EXPECT_GT(scans_for(20'000, 6), without_recheck);
 }
 
-TEST_F(Rounds, ARoundEndsIfItsValuesArrivedFaster) {
-  SlowDownWrites();
-  Fill(s_, Integers(key_, 500, 2000));
-  nodes_.clock.Advance(std::chrono::seconds(10));
+/// A round that has a backlog of twelve requests of 5,000 values, each of which takes four seconds.
+class LongRound : public Rounds {
+ protected:
+  /// `arrivals` gives the number of values that clients write during each request.
+  MergeReport MergeDuring(const std::function<int(int)>& arrivals, bool compacts = false) {
+    Restart({});
+    EXPECT_TRUE(Merge(round_).IsSettled());
+    s_.copy->block_values = d_.copy->block_values = 1000;
+    Fill(s_, Integers(key_, 500, 60'000));
+    d_.on_write = [&, request = 0]() mutable {
+      nodes_.clock.Advance(std::chrono::seconds(4));
+      // These overwrite each other, so the size of the copy does not show them.
+      Fill(s_, Integers(key_, 100'000, arrivals(++request)));
+      if (compacts) s_.copy->Compact(1);
+    };
+    MergeReport report = Merge(round_);
+    d_.on_write = nullptr;
+    return report;
+  }
+};
+
+TEST_F(LongRound, EndsIfClientsKeepWritingAsFastAsItDoes) {
+  EXPECT_EQ(MergeDuring([](int) { return 4600; }).outcome, Outcome::kOutrun);
   EXPECT_TRUE(CheckUpload().has_original_changed);
-  const MergeReport outrun = Merge(round_);
-  EXPECT_EQ(outrun.outcome, Outcome::kOutrun);
-  EXPECT_EQ(outrun.written + Merge({.mode = Mode::kTail}).written, 2000U);
-  EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
+  EXPECT_EQ(Merge({.mode = Mode::kTail}).outcome, Outcome::kDone);
+  EXPECT_TRUE(d_.copy->Values() == s_.copy->Values());
   EXPECT_FALSE(CheckUpload().has_original_changed);
+}
+
+TEST_F(LongRound, EndsIfCompactionsHideEveryFlush) {
+  EXPECT_EQ(MergeDuring([](int) { return 4600; }, /*compacts=*/true).outcome, Outcome::kOutrun);
+}
+
+TEST_F(LongRound, MergesABackfillToItsEnd) {
+  EXPECT_EQ(MergeDuring([](int) { return 0; }).written, 60'000U);
+}
+
+TEST_F(LongRound, OutlastsSlowWritesAndOneBurst) {
+  EXPECT_EQ(MergeDuring([](int request) { return request == 5 ? 20'000 : 2000; }).written, 60'000U);
 }
 
 TEST_F(Rounds, ARoundSendsAllFilesThatTheUploadHasLeftOut) {
   ASSERT_TRUE(copies_->Remove("d", shard_.id, {}));
   s_.copy->Delete(key_, {0, 0});
   ASSERT_EQ(Upload({.omits_tombstoned = true}).outcome, Outcome::kDone);
-  SlowDownWrites();
+  const ModelValues older = s_.copy->Values();
+  d_.on_write = [this] {
+    nodes_.clock.Advance(std::chrono::seconds(10));
+    Fill(s_, Integers(key_, 1000, 200));
+  };
   EXPECT_EQ(Merge(round_).outcome, Outcome::kDone);
-  EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
+  EXPECT_EQ(d_.copy->Values(), older);
 }
 
 TEST_F(Rounds, ALongTailDoesNotBringBackADeletedValue) {
