@@ -134,11 +134,14 @@ std::optional<QuerierSituation> Leases::Observe(const store::View& view) {
   auto report = report_();
   const std::vector<model::MaintenanceMark>& marks = model::MaintenanceOf(cluster).marks;
   const auto& placement = cluster.private_state().placement;
-  if (report != querier->report || marks != querier->marks || placement != querier->placement) {
+  const auto& jobs = cluster.private_state().shard_jobs;
+  if (report != querier->report || marks != querier->marks || placement != querier->placement ||
+      jobs != querier->jobs) {
     querier->facts = GatherQuerierFacts(fitness::Judge({*report, cluster, wall_now}));
     querier->report = std::move(report);
     querier->marks = marks;
     querier->placement = placement;
+    querier->jobs = jobs;
     std::erase_if(querier->waiting_since,
                   [&](const auto& each) { return !querier->facts.Of(each.first).is_leaving(); });
   }

@@ -74,9 +74,10 @@ class Leases {
     Term term;
     QuerierRule rule;
     QuerierFacts facts{};
-    std::shared_ptr<const CensusReport> report{};  ///< `facts` follow from these three.
+    std::shared_ptr<const CensusReport> report{};  ///< `facts` follow from these four.
     std::vector<model::MaintenanceMark> marks{};
     std::shared_ptr<const model::Placement> placement{};
+    std::shared_ptr<const model::ShardJobs> jobs{};
     std::map<NodeId, Instant> waiting_since{};
   };
 

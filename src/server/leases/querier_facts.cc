@@ -6,7 +6,9 @@
 #include <chrono>
 #include <utility>
 
+#include "base/numbers.h"
 #include "model/expiry.h"
+#include "model/jobs/move_tasks.h"
 #include "model/lookups.h"
 
 namespace almanac::server {
@@ -72,6 +74,41 @@ void AddRecentOwners(const fitness::Judge& judge, QuerierFacts* facts) {
   for (const model::RetentionPolicy* policy : sources) {
     model::ForEachGroupIn(policy->shard_groups, now - kRecentSpan.count(),
                           now + kRecentSpan.count(), add_owners);
+  }
+}
+
+/// Whether a query reads the shard soon, if the last run was at `last_run`.
+bool IsAboutToBeRead(const fitness::Judge& judge, const std::vector<model::QueryReach>& queries,
+                     const model::ShardView& shard, std::int64_t last_run) {
+  if (shard.group->start_time > judge.now().unix_nanos + kRecentSpan.count()) return false;
+  return std::ranges::any_of(queries, [&](const model::QueryReach& query) {
+    return shard.group->end_time > ClampedSum(query.FirstResultAfter(last_run), -query.look_back) &&
+           std::ranges::count(SourcePolicies(judge.cluster(), query), shard.policy) > 0;
+  });
+}
+
+// During kAdmit, even a copy without a mark lacks the last seconds. A client can repeat its query,
+// but a continuous query stores its result.
+void AddReadersOfJoiningCopies(const fitness::Judge& judge, const model::Lease* lease,
+                               QuerierFacts* facts) {
+  const std::int64_t now = judge.now().unix_nanos;
+  const model::QueryRunner* holder = lease == nullptr ? nullptr : lease->FindRunner(lease->owner);
+  const std::int64_t last_run =
+      holder == nullptr ? now - kRecentSpan.count() : std::min(holder->last_run, now);
+  for (const auto& job : model::JobsOf(judge.cluster()).jobs) {
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      if (task.step != model::TaskStep::kAdmit && !(task.is_behind && model::HasJoined(task))) {
+        return false;
+      }
+      const model::ShardView shard = model::FindShard(judge.cluster(), task.shard);
+      if (!shard || !shard.is_live || !IsAboutToBeRead(judge, facts->queries, shard, last_run)) {
+        return false;
+      }
+      for (auto& [id, node] : facts->nodes) {
+        if (id == task.destination || !shard.owners->Contains(id)) node.reads_joining_copy = true;
+      }
+      return false;
+    });
   }
 }
 
@@ -144,6 +181,7 @@ QuerierFacts GatherQuerierFacts(const fitness::Judge& judge) {
                                  .presence = {.start = {.refused_at = Instant::max()}}};
   }
   AddRecentOwners(judge, &facts);
+  AddReadersOfJoiningCopies(judge, lease, &facts);
   return facts;
 }
 

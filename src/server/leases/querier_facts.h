@@ -41,6 +41,8 @@ struct QuerierNode {
   bool has_expiring_sources = false;
   bool is_ahead = false;    ///< Its clock is far ahead of most hosts.
   bool is_damaged = false;  ///< Its queries miss the points of a copy that another owner has.
+  /// Its next run may read a new owner's copy that lacks the newest points.
+  bool reads_joining_copy = false;
 
   [[nodiscard]] bool is_absent() const {
     return state == QuerierState::kDown || state == QuerierState::kHung;

@@ -113,10 +113,16 @@ bool QuerierRule::IsBetweenRuns(const QuerierSituation& at, NodeId node) const {
 
 bool QuerierRule::MustYield(const QuerierSituation& at) const {
   const bool is_ahead = roster_.AheadSince(at, at.lease.owner) != 0;
-  if (!is_ahead && !at.facts.Of(at.lease.owner).is_damaged) return false;
+  const QuerierNode holder = at.facts.Of(at.lease.owner);
+  const bool is_join_overdue =
+      holder.reads_joining_copy && at.now - awaits_join_since_.value_or(at.now) >= kQuerierPauseMax;
+  if (!is_ahead && !holder.is_damaged && !is_join_overdue) return false;
   const std::optional<NodeId> successor = Successor(at, {});
-  return successor && roster_.AheadSince(at, *successor) == 0 &&
-         (is_ahead || !at.facts.Of(*successor).is_damaged) && roster_.LastRequest(at, *successor);
+  if (!successor) return false;
+  const QuerierNode next = at.facts.Of(*successor);
+  const bool is_better = !next.is_damaged && (holder.is_damaged || !next.reads_joining_copy);
+  return roster_.AheadSince(at, *successor) == 0 && (is_ahead || is_better) &&
+         roster_.LastRequest(at, *successor);
 }
 
 bool QuerierRule::IsHolderGone(const QuerierSituation& at) const {
@@ -156,6 +162,7 @@ QuerierStep QuerierRule::PassTo(const QuerierSituation& at, NodeId node) const {
 QuerierStep QuerierRule::Grant(const QuerierSituation& at, NodeId node, QuerierStep step) {
   if (const auto record = roster_.NoteGrant(at, node)) step.records.push_back(*record);
   last_run_ = {at.now, at.wall_now};
+  awaits_join_since_.reset();
   step.to = node;
   return step;
 }
@@ -163,6 +170,7 @@ QuerierStep QuerierRule::Grant(const QuerierSituation& at, NodeId node, QuerierS
 QuerierStep QuerierRule::EndGap(const QuerierSituation& at, NodeId node) {
   const std::optional<WallTime> remembered = roster_.RememberedRun(at, node);
   const bool computes = remembered || at.facts.Resamples();
+  if (computes && at.facts.Of(node).reads_joining_copy) return {StepKind::kRefuse};
   if (computes && MustPause(at, FindHazardousNodes(at, node, /*can_wait=*/false))) {
     return {StepKind::kRefuse};
   }
@@ -217,6 +225,10 @@ QuerierStep QuerierRule::AnswerHolder(const QuerierSituation& at) {
   const bool stops_soon =
       at.facts.Of(holder).is_in_maintenance || (handover_ && !handover_->has_predecessor_run);
   if (MustPause(at, FindHazardousNodes(at, holder, !stops_soon))) return {StepKind::kPause};
+  if (at.facts.Of(holder).reads_joining_copy) {
+    awaits_join_since_ = awaits_join_since_.value_or(at.now);
+    return {StepKind::kPause};
+  }
   if (std::optional<QuerierStep> step = HandOver(at)) return std::move(*step);
   return Grant(at, holder, {StepKind::kAcquire});
 }
@@ -241,6 +253,10 @@ std::optional<QuerierStep> QuerierRule::HandOver(const QuerierSituation& at) {
   if (!at.facts.Of(holder).is_leaving()) return std::nullopt;
   const std::optional<NodeId> successor = PlannedSuccessor(at);
   if (!successor || !roster_.LastRequest(at, *successor)) return std::nullopt;
+  // That node would pause, and a holder that is only draining has time.
+  if (at.facts.Of(*successor).reads_joining_copy && !at.facts.Of(holder).is_in_maintenance) {
+    return std::nullopt;
+  }
   QuerierStep step = PassTo(at, *successor);
   recomputations_.erase(holder);
   if (const std::optional<Recomputation> found = FindRecomputation(at, holder)) {
@@ -288,8 +304,8 @@ std::optional<NodeId> QuerierRule::Successor(const QuerierSituation& at, Duratio
   // The successor of an interrupted handover has already noted the time, so it comes first.
   // A former holder is the last choice, because it would also recompute the results of points that
   // a user has deleted. An owner of the shards needs no pause when another node stops.
-  using Rank =
-      std::tuple<bool, bool, bool, bool, bool, bool, std::size_t, std::int64_t, Duration, NodeId>;
+  using Rank = std::tuple<bool, bool, bool, bool, bool, bool, bool, std::size_t, std::int64_t,
+                          Duration, NodeId>;
   std::optional<Rank> best;
   for (const auto& [id, node] : at.facts.nodes) {
     if (id == at.lease.owner || !node.is_ready() || MayOverwrite(at, id) ||
@@ -300,6 +316,7 @@ std::optional<NodeId> QuerierRule::Successor(const QuerierSituation& at, Duratio
     const std::optional<Instant> asked_at = roster_.LastRequest(at, id);
     const Rank rank{roster_.AheadSince(at, id) != 0,
                     node.is_damaged,
+                    node.reads_joining_copy,
                     node.is_draining,
                     !handover_ || handover_->to != id,
                     remembered.has_value(),

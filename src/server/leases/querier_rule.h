@@ -38,6 +38,9 @@
 // - On Thursday, B crashes, and C takes over. Without C, no node would run the queries until A or B
 //   has restarted, because a gap can be recomputed and an overwritten result cannot.
 //
+// No node computes results from a *joining* copy, which lacks the newest points. Such a holder
+// pauses. After kQuerierPauseMax, it yields the lease to an owner of complete copies, with a gap.
+//
 // A node that has run with a clock that was far *ahead* remembers a run in the future, and computes
 // nothing until then. It yields the lease, and is the last choice until it restarts.
 //
@@ -173,7 +176,8 @@ class QuerierRule {
   /// The same, except that expiry does not count while the node is regular.
   [[nodiscard]] bool IsUnsafe(const QuerierSituation& at, NodeId node) const;
   [[nodiscard]] bool IsBetweenRuns(const QuerierSituation& at, NodeId node) const;
-  /// Whether the holder has run ahead, and a node that has not asks for the lease.
+  /// Whether the holder has run ahead, is damaged or has waited too long for a joining copy, and a
+  /// node without that fault asks for the lease.
   [[nodiscard]] bool MustYield(const QuerierSituation& at) const;
   /// Whether the holder is unsafe or must yield, or its process is known to have ended.
   [[nodiscard]] bool IsHolderGone(const QuerierSituation& at) const;
@@ -192,6 +196,7 @@ class QuerierRule {
   /// By node that has handed the lease to a former holder, until that node is ready again.
   std::map<NodeId, Recomputation> recomputations_;
   std::optional<Pause> pause_;
+  std::optional<Instant> awaits_join_since_;  ///< The start of a pause for a joining copy.
   bool is_catching_up_ = false;  ///< The holder's present run is the first after a pause.
   /// The nodes that were in maintenance, and have not been ready since. `maintenance end` can end
   /// the maintenance while the node is still down.

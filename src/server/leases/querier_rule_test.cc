@@ -68,6 +68,31 @@ TEST(QuerierRule, APauseOutlastsTheLeaseAndTheLeaderButEndsAfterTenMinutes) {
   EXPECT_EQ(world.passes, 0);
 }
 
+TEST(QuerierRule, NoResultIsComputedFromAJoiningCopyEvenIfNoOtherNodeCanRun) {
+  for (const Duration time : {minutes(5), minutes(15)}) {
+    QuerierWorld world({kNodeA, kNodeC}, {.resamples = true});
+    if (time > kQuerierPauseMax) world.Silence(kNodeC);
+    for (const NodeId id : {kNodeA, kNodeB}) world.facts.nodes[id].reads_joining_copy = true;
+    world.Run(time);
+    for (const NodeId id : {kNodeA, kNodeB}) world.facts.nodes[id].reads_joining_copy = false;
+    world.Run(seconds(10));
+    EXPECT_EQ(world.CountBad(), 0);
+    EXPECT_EQ(world.overwritten, 0);
+    EXPECT_EQ(world.passes, 0);
+  }
+}
+
+TEST(QuerierRule, AfterALongJoinAnOwnerOfACompleteCopyTakesOverWithAGap) {
+  QuerierWorld world({kNodeA, kNodeC}, {.resamples = true});
+  const WallTime paused = world.wall();
+  for (const NodeId id : {kNodeA, kNodeB}) world.facts.nodes[id].reads_joining_copy = true;
+  world.facts.nodes[kNodeC].is_draining = true;
+  world.Run(3 * kQuerierPauseMax);
+  EXPECT_EQ(world.holder(), kNodeC);
+  EXPECT_EQ(world.overwritten, 0);
+  EXPECT_EQ(world.gaps, std::vector{WallTime{paused.unix_nanos - 1'000'000'000}});
+}
+
 TEST(QuerierRule, TheNextNodeMayStopOnlyAfterTheRunThatFollowsAPause) {
   QuerierWorld world({kNodeB, kNodeC});
   world.Reboot(kNodeB, minutes(1));

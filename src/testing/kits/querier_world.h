@@ -194,9 +194,10 @@ class QuerierWorld {
   }
   void Compute(NodeId id, Node* node) {
     if (node->last_interval == Interval()) return;
-    const bool is_wrong = std::ranges::any_of(nodes_, [&](const auto& each) {
-      return each.second.lacks_points && (each.first == id || facts.MayRead(id, each.first));
-    });
+    const bool is_wrong =
+        facts.Of(id).reads_joining_copy || std::ranges::any_of(nodes_, [&](const auto& each) {
+          return each.second.lacks_points && (each.first == id || facts.MayRead(id, each.first));
+        });
     const std::int64_t first =
         node->last_interval.value_or(Interval()) - (options_.resamples ? 5 : 0);
     for (std::int64_t at = first; at < Interval(); ++at) {
