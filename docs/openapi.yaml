@@ -1853,6 +1853,15 @@ components:
         bytes-done: {type: integer}
         seconds-left: {type: [integer, "null"], description: "An estimate; null until a task has succeeded, and while the job is blocked."}
         bytes-advanced: {type: integer, description: "The bytes that this leader has read for the job, without those that failing attempts keep repeating."}
+        values-merged: {type: integer, description: The values that this leader has written in the job's merges.}
+        wait:
+          type: [object, "null"]
+          description: Among the tasks' waits whose end is known, the one that ends first; null while another task works.
+          required: [cause, seconds-left]
+          properties:
+            cause: {enum: [grace, group-start], description: "`move-grace`, or a deletion that must not be close to the start of a shard group."}
+            seconds-left: {type: integer}
+          additionalProperties: false
         bytes-per-second: {type: [integer, "null"], description: "The average rate of the job's reads; null while it reads nothing."}
         transfer-seconds-left: {type: [integer, "null"], description: "An estimate for the remaining reads, without waits; null while the job reads nothing."}
         uploads-to: {type: array, items: {type: integer}, description: The ids of the data nodes to which a running upload of this job has sent bytes.}
@@ -1873,6 +1882,7 @@ components:
               detail: {type: string}
               missing-values: {type: integer}
               differing-values: {type: integer}
+              joining: {type: boolean, description: "The destination is an owner, and is marked as lacking the newest points."}
               start: {type: string, description: Of the shard group.}
               end: {type: string}
               expires: {type: string}

@@ -242,6 +242,7 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           config.shards.verifies(),
           [this] { return data_nodes.deletes().running(); },
           [this] { return data_nodes.jobs().DelayedDeletions(); },
+          [this] { return data_nodes.jobs().SlowMerges(); },
           [this] { return expiries.warnings(); }};
 }
 

@@ -45,6 +45,7 @@ struct ClusterFacts {
   RunningDeletes deletes{};
   UnsafeQueriers unsafe_queriers{};
   std::vector<DelayedDeletion> delayed_deletions{};
+  std::map<NodeId, std::uint64_t> slow_merges{};  ///< See JobDriver::SlowMerges().
   std::vector<HealthReason> refused_expiries{};
 };
 

@@ -12,7 +12,22 @@
 namespace almanac::server {
 namespace {
 
-void AddJoiningNote(const fitness::Judge& judge, const model::Node& node,
+std::string AdviseOnJoining(const ClusterFacts& facts, const model::Node& node) {
+  const std::string wait =
+      "wait for the job, as backups and continuous queries of these shards do; ";
+  const auto slow = facts.slow_merges.find(node.id);
+  if (slow == facts.slow_merges.end()) {
+    return wait +
+           "to avoid this, set [shards] merge-write-rate to at least twice the values that clients "
+           "write to a shard per second";
+  }
+  return wait + "the merge reached only " + std::to_string(slow->second) +
+         " values per second, so merge-write-rate is not the limit; check the link from the leader "
+         "to " +
+         node.tcp_address + " and to the source, the load of both, and merge-read-rate";
+}
+
+void AddJoiningNote(const ClusterFacts& facts, const fitness::Judge& judge, const model::Node& node,
                     std::vector<HealthReason>* out) {
   if (!judge.Joining().contains(node.id)) return;
   std::vector<ShardId> shards = judge.Joining().at(node.id).shards;
@@ -24,8 +39,7 @@ void AddJoiningNote(const fitness::Judge& judge, const model::Node& node,
                           ", and lacks the newest points, because writes have outrun the merge; " +
                           (gets_clients ? "the queries of its clients miss them"
                                         : "it gets no clients until it has caught up"),
-                  .advice = "wait for the job; to avoid this, set [shards] merge-write-rate to at "
-                            "least twice the values that clients write to a shard per second"});
+                  .advice = AdviseOnJoining(facts, node)});
 }
 
 void AddUnloadedNote(const CensusReport& census, const model::Node& node,
@@ -52,7 +66,7 @@ void AddCopyNotes(const ClusterFacts& facts, std::vector<HealthReason>* out) {
   if (!census.cluster) return;
   const fitness::Judge judge(census);
   for (const DataNodeReport& node : census.nodes) {
-    AddJoiningNote(judge, node.node, out);
+    AddJoiningNote(facts, judge, node.node, out);
     AddUnloadedNote(census, node.node, out);
   }
 }

@@ -117,6 +117,7 @@ ClusterFacts GatherCluster(const HealthSources& sources) {
   if (sources.unsafe_queriers) facts.unsafe_queriers = sources.unsafe_queriers();
   if (sources.deletes) facts.deletes = sources.deletes();
   if (sources.delayed_deletions) facts.delayed_deletions = sources.delayed_deletions();
+  if (sources.slow_merges) facts.slow_merges = sources.slow_merges();
   if (sources.refused_expiries) facts.refused_expiries = sources.refused_expiries();
   facts.instant = sources.clock.Now();
   facts.verifies = sources.verifies;

@@ -43,6 +43,7 @@ struct HealthSources {
   bool verifies = false;  ///< As in ClusterFacts.
   std::function<RunningDeletes()> deletes = nullptr;
   std::function<std::vector<DelayedDeletion>()> delayed_deletions = nullptr;
+  std::function<std::map<NodeId, std::uint64_t>()> slow_merges = nullptr;
   std::function<std::vector<HealthReason>()> refused_expiries = nullptr;
 };
 

@@ -61,9 +61,11 @@ bool RunSideBySide(const model::ShardTask& first, const model::ShardTask& task) 
 
 }  // namespace
 
-JobDriver::JobDriver(ShardsConfig config, const JobEnvironment& environment)
+JobDriver::JobDriver(ShardsConfig config, const JobEnvironment& environment,
+                     Duration step_down_time)
     : config_(std::move(config)),
       env_(environment),
+      step_down_time_(step_down_time),
       pool_("shard-job", kUrgentJobWorkers + kJobChores, kUrgentJobWorkers + kJobChores) {}
 
 void JobDriver::Stop() {
@@ -300,7 +302,7 @@ JobDriver::ActiveTaskPtr JobDriver::ActivateTask(const TaskInCluster& at) {
   active->freshness = {now, at.cluster.index(), first_seen_[at.job.id]};
   if (task.step != model::TaskStep::kQueued) {
     // Data nodes still obey a deposed leader, so let its last operation on this task end first.
-    active->resumes_at = leads_since_ + GraceOf(at.job);
+    active->resumes_at = leads_since_ + std::max(GraceOf(at.job), step_down_time_);
     active->memory.is_inherited = task.step == model::TaskStep::kAdmit && task.missing_values > 0 &&
                                   at.cluster.feature_level() >= model::FeatureLevel::kDoubts;
   } else if (task.kind == model::TaskKind::kRefill) {
@@ -335,7 +337,7 @@ bool JobDriver::IsDue(const TaskInCluster& at, ActiveTask& active) {
     if (!active.memory.has_upload) active.step_bytes = {};
     active.memory.is_merged = false;
     active.freshness.since = now;
-    active.due_at = Instant();
+    active.due_at = active.timed_wait_ends = Instant();
     active.awaited_turns.clear();
     active.stop = std::stop_source();
   }
@@ -347,6 +349,7 @@ bool JobDriver::IsDue(const TaskInCluster& at, ActiveTask& active) {
     active.activity = "paused";
   } else if (awaits_leader) {
     active.activity = "waiting one move-grace after a change of leader";
+    active.timed_wait_ends = active.resumes_at;
   }
   if (is_paused || awaits_leader || now < active.due_at) return false;
   // A cancelled task waits only briefly for its turn on a node; then it runs, and gives up.

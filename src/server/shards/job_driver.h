@@ -34,7 +34,8 @@ namespace almanac::server {
 /// Thread-safe. A waiting task holds no thread, and without jobs no thread is started.
 class JobDriver {
  public:
-  JobDriver(ShardsConfig config, const JobEnvironment& environment);
+  /// `step_down_time`: how long a deposed leader can take to notice that.
+  JobDriver(ShardsConfig config, const JobEnvironment& environment, Duration step_down_time = {});
   ~JobDriver() { Stop(); }
   JobDriver(const JobDriver&) = delete;
   JobDriver& operator=(const JobDriver&) = delete;
@@ -49,6 +50,9 @@ class JobDriver {
   /// What this leader has read for the job. Empty on a follower.
   [[nodiscard]] JobTransfers Transfers(model::JobId id) const;
   [[nodiscard]] std::vector<DelayedDeletion> DelayedDeletions() const;
+  /// By destination: the values per second of a task's last round, if they stayed far below
+  /// merge-write-rate. Raising that setting would not help such a task.
+  [[nodiscard]] std::map<NodeId, std::uint64_t> SlowMerges() const;
   [[nodiscard]] JobMeasurements measurements() const;
   /// Whether a task uploads to `node`, which then blocks requests for its listing and statistics.
   [[nodiscard]] bool IsUploadingTo(NodeId node) const;
@@ -90,6 +94,9 @@ class JobDriver {
     Instant awaited_since;
     std::stop_source stop;
     std::optional<DelayedDeletion> delayed_deletion;
+    TimedWait::Cause timed_wait = TimedWait::Cause::kGrace;  ///< Applies until `timed_wait_ends`.
+    Instant timed_wait_ends;
+    std::optional<std::pair<NodeId, std::uint64_t>> slow_merge;  ///< An entry of SlowMerges().
     std::string activity;
     copies::Progress progress;  ///< Of the current operation.
     StepBytes step_bytes;       ///< Of the earlier operations of `metered_step`.
@@ -167,10 +174,15 @@ class JobDriver {
   [[nodiscard]] std::optional<Duration> Retry(const TaskInCluster& at, ActiveTask& active,
                                               TaskRetry retry);
 
-  // task_meters.cc. The first three need mutex_.
+  // task_meters.cc. All but the last need mutex_.
   void SampleTransfers(model::JobId id);
   /// Moves the counters of the operation that has just ended to the totals.
   void MeterOperation(const TaskInCluster& at, ActiveTask& active);
+  /// Of all tasks, including their running operations.
+  [[nodiscard]] std::uint64_t CountWrittenValues() const;
+  /// Updates ActiveTask::slow_merge. `written_by_all` counts what all tasks wrote during the round.
+  void MeterRound(ActiveTask& active, const ShardObservation& round,
+                  std::uint64_t written_by_all) const;
   void MeterStep(const TaskInCluster& at, ActiveTask& active);
   /// Ends a failed attempt. Returns true if it must not use up the task's patience, because the
   /// task has advanced, or waits for one that advances.
@@ -182,6 +194,7 @@ class JobDriver {
 
   const ShardsConfig config_;
   const JobEnvironment env_;
+  const Duration step_down_time_;
 
   mutable std::mutex mutex_;  ///< Guards the fields below.
   bool is_stopped_ = false;

@@ -44,6 +44,11 @@ TEST(JobDriver, WaitsOutGracesTogetherAndCopiesOneAtATime) {
     const auto activity = world.driver().Activity(id);
     EXPECT_EQ(activity.size(), 30U);
     for (const auto& [position, text] : activity) EXPECT_THAT(text, HasSubstr("move-grace"));
+    const Duration left = world.driver().Transfers(id).wait.value_or(TimedWait()).left;
+    EXPECT_TRUE(left > hours(1) - seconds(58) && left < hours(1));
+    world.Commit(model::SetJobState{id, JobState::kPaused});
+    world.RunFor(seconds(1));
+    EXPECT_FALSE(world.driver().Transfers(id).wait.has_value());
     EXPECT_EQ(world.most_copies_into_one_node, 1U);
   });
 }
@@ -260,6 +265,18 @@ TEST(JobDriver, ANewLeaderWaitsOneGraceAndDropsOnlyBarriers) {
     EXPECT_EQ(model::FindDatabase(world.cluster(), model::BarrierDatabaseName(1)), nullptr);
     EXPECT_EQ(ResultOf(world, id), TaskResult::kDone);
     EXPECT_NE(model::FindDatabase(world.cluster(), model::BarrierDatabaseName(2)), nullptr);
+  });
+}
+
+TEST(JobDriver, ANewLeaderWaitsUntilTheOldOneHasSteppedDown) {
+  InWorld([](World& world) {
+    const JobId id = StartMove(world, world.AddShard({kA}, 10));
+    world.Commit(model::AdvanceTask{id, 0, TaskStep::kQueued, TaskStep::kCopy});
+    world.step_down_time = 3 * World::kGrace;
+    world.ChangeLeader();
+    world.RunFor(world.step_down_time - std::chrono::milliseconds(100));
+    EXPECT_EQ(world.uploads, 0U);
+    EXPECT_EQ(ResultOf(world, id), TaskResult::kDone);
   });
 }
 

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "base/clock.h"
 #include "model/jobs/shard_task.h"
@@ -55,6 +56,16 @@ class TransferTimer {
   Instant sampled_at_ = Instant::min();
 };
 
+/// A wait whose end the leader knows.
+struct TimedWait {
+  enum class Cause : std::uint8_t {
+    kGrace,
+    kGroupStart,  ///< A deletion must not be close to the start of a shard group.
+  };
+  Cause cause = Cause::kGrace;
+  Duration left{};
+};
+
 struct JobTransfers {
   /// The totals of the tasks that have completed a step.
   struct StepCost {
@@ -74,6 +85,9 @@ struct JobTransfers {
   WallTime advanced_at{};               ///< When `sampled_new_bytes` last grew.
   std::map<model::TaskStep, StepCost> costs{};
   std::map<std::size_t, Task> tasks{};  ///< The running ones, by their position in the job.
+  std::uint64_t values_merged = 0;
+  /// The timed wait that ends first. It is set only while no other task works.
+  std::optional<TimedWait> wait{};
 };
 
 }  // namespace almanac::server

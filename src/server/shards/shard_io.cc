@@ -88,8 +88,8 @@ std::string DescribeOperation(const model::Cluster& cluster, const ShardOperatio
       return "checking the disks of the owners";
     case OperationKind::kRank:
       return "choosing the replica to copy";
-    case OperationKind::kCreate:
-      return "creating the shard on " + node;
+    case OperationKind::kProbe:
+      return "checking that " + node + " has no earlier copy";
     case OperationKind::kUpload:
       return "copying files from " + node + " to " + address(operation.target);
     case OperationKind::kMerge:
@@ -141,7 +141,8 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
       if (env_.census) seen.best = BestDonor(at.cluster, *env_.census(), at.task().shard, node->id);
     } else {
       seen = UseCopies(request, freshness.landed_by);
-      freshness.since = env_.clock.Now();
+      // A probe that succeeds leaves the node as it was listed.
+      if (kind != OperationKind::kProbe) freshness.since = env_.clock.Now();
     }
   }
   seen.operation = operation;
@@ -187,8 +188,8 @@ ShardObservation ShardIo::UseCopies(const Request& request, Instant landed_by) {
       return Upload(request);
     case OperationKind::kMerge:
       return Merge(request, landed_by);
-    case OperationKind::kCreate:
-      return Create(request);
+    case OperationKind::kProbe:
+      return Probe(request);
     case OperationKind::kConfirm:
       return probes_.FindDown(request.node, request.stop).value_or(ShardObservation());
     case OperationKind::kIndex:
@@ -202,13 +203,19 @@ ShardObservation ShardIo::UseCopies(const Request& request, Instant landed_by) {
 }
 
 ShardObservation ShardIo::Window(const Request& request) const {
-  const std::string why = WhyNotRemoveNow(
-      *env_.store.cluster(), request.at.task().shard, request.node.id,
-      env_.census()->TimeOn(request.node.id, env_.clock.WallNow()), LongGrace(move_grace_));
+  const auto cluster = env_.store.cluster();
+  const ShardId shard = request.at.task().shard;
+  const WallTime now = env_.census()->TimeOn(request.node.id, env_.clock.WallNow());
+  const Duration margin = LongGrace(move_grace_);
+  const std::string why = WhyNotRemoveNow(*cluster, shard, request.node.id, now, margin);
   if (why.empty()) return {};
-  return Observed(OperationCode::kOutOfWindow,
-                  "a deletion on " + request.node.tcp_address +
-                      " could hide series from its index now, because " + why);
+  ShardObservation seen = Observed(OperationCode::kOutOfWindow,
+                                   "a deletion on " + request.node.tcp_address +
+                                       " could hide series from its index now, because " + why);
+  const WallTime opens =
+      NextRemovalTime(*cluster, shard, request.node.id, now, margin).value_or(now);
+  seen.window_opens_in = Duration(opens.unix_nanos - now.unix_nanos);
+  return seen;
 }
 
 ShardObservation ShardIo::Fence(const TaskInCluster& at) {
@@ -325,6 +332,7 @@ ShardObservation ShardIo::Upload(const Request& request) {
     const std::lock_guard lock(mutex_);
     ++unaccepted_[key];
   }
+  if (report.is_destination_untouched) return seen;
   if (env_.why_unconfirmed && !env_.why_unconfirmed(target.id).empty()) return seen;
   // Remove the partial upload at once, because it may fill the disk. It needs no removal window:
   // its files were never indexed, so the deletion drops no series.
@@ -365,14 +373,19 @@ ShardObservation ShardIo::Merge(const Request& request, Instant landed_by) {
   return seen;
 }
 
-ShardObservation ShardIo::Create(const Request& request) {
+ShardObservation ShardIo::Probe(const Request& request) {
   if (auto down = DownNode(request, false)) return *down;
-  const Status created =
-      env_.copies.Create(request.node.tcp_address, IdentityOfTask(request.at), request.stop);
-  if (created) return {};
-  const Error& error = created.error();
+  if (auto fenced = Fence(request.at); fenced.code != OperationCode::kOk) return fenced;
+  const Status absent =
+      env_.copies.Probe(request.node.tcp_address, IdentityOfTask(request.at), request.stop);
+  if (absent) return {};
+  const Error& error = absent.error();
   if (error.code == ErrorCode::kInvalid) return Observed(OperationCode::kRefused, error.message);
-  return DownNode(request, true).value_or(Observed(OperationCode::kFailed, error.message));
+  if (error.code == ErrorCode::kPrecondition) MarkFull(request.node.id, error.message);
+  ShardObservation seen =
+      DownNode(request, true).value_or(Observed(OperationCode::kFailed, error.message));
+  seen.may_have_opened_copy = error.code != ErrorCode::kExists;
+  return seen;
 }
 
 ShardObservation ShardIo::Remove(const Request& request) {

@@ -55,7 +55,7 @@ class ShardIo {
   [[nodiscard]] ShardObservation Window(const Request& request) const;
   [[nodiscard]] ShardObservation Upload(const Request& request);
   [[nodiscard]] ShardObservation Merge(const Request& request, Instant landed_by);
-  [[nodiscard]] ShardObservation Create(const Request& request);
+  [[nodiscard]] ShardObservation Probe(const Request& request);
   [[nodiscard]] ShardObservation Remove(const Request& request);
   [[nodiscard]] ShardObservation CheckIndex(const Request& request);
   /// Fails only with kFailed or kNodeDown. The reason then ends with what the operator can do.

@@ -102,6 +102,31 @@ TEST(Sweep, KeepsAnEarlierCopyThatOpensAfterAJobHasBegunToReplaceIt) {
   }
 }
 
+TEST(Sweep, NoJobRecordsACopyThatFailedToOpenAsItsOwn) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA}, 10);
+    world.node(kB).unopened.insert(shard);
+    AtStep(world, TaskStep::kCopy, [] { ADD_FAILURE() << "the job has recorded the copy"; });
+    EXPECT_EQ(ResultOf(world, StartMove(world, shard)), TaskResult::kRefused);
+    EXPECT_TRUE(model::CopyRecordsOf(world.cluster()).by_copy.empty());
+  });
+}
+
+TEST(Sweep, DeletesTheCopyOfAnInterruptedProbe) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA}, 10);
+    const JobId id = StartMove(world, shard);
+    world.on_probed = [&] {
+      world.Crash(kB, seconds(30));
+      world.Commit(model::CancelTask{id, 0});
+    };
+    EXPECT_EQ(ResultOf(world, id), TaskResult::kCancelled);
+    ASSERT_TRUE(Holds(world, kB, shard));
+    world.RunFor(seconds(130));
+    EXPECT_FALSE(Holds(world, kB, shard));
+  });
+}
+
 TEST(Sweep, ACancelledTaskDeletesTheUploadOfAnEarlierLeader) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA}, 10);

@@ -7,12 +7,20 @@
 #include "server/shards/job_driver.h"
 
 namespace almanac::server {
+namespace {
+
+/// In a shorter round, the fixed costs hide the rate.
+constexpr std::chrono::seconds kMeteredRoundMin{5};
+
+}  // namespace
 
 JobTransfers JobDriver::Transfers(model::JobId id) const {
   const std::lock_guard lock(mutex_);
   const auto found = transfers_.find(id);
   if (found == transfers_.end()) return {};
   JobTransfers transfers = found->second;
+  const Instant now = env_.clock.Now();
+  bool is_any_working = false;
   const auto end = active_tasks_.lower_bound({id.Next(), 0});
   for (auto entry = active_tasks_.lower_bound({id, 0}); entry != end; ++entry) {
     const ActiveTask& active = *entry->second;
@@ -21,7 +29,15 @@ JobTransfers JobDriver::Transfers(model::JobId id) const {
     transfers.new_bytes += active.step_bytes.CountNew(read);
     transfers.tasks[entry->first.second] = {
         active.metered_step, active.step_bytes.position() + read, active.progress.bytes_uploaded};
+    transfers.values_merged += active.progress.values_written;
+    const Duration left = active.timed_wait_ends - now;
+    if (left <= Duration::zero()) {
+      is_any_working = is_any_working || active.is_working;
+    } else if (!transfers.wait || left < transfers.wait->left) {
+      transfers.wait = TimedWait{active.timed_wait, left};
+    }
   }
+  if (is_any_working) transfers.wait.reset();
   return transfers;
 }
 
@@ -43,14 +59,46 @@ void JobDriver::SampleTransfers(model::JobId id) {
 void JobDriver::MeterOperation(const TaskInCluster& at, ActiveTask& active) {
   const std::uint64_t read = active.progress.bytes_read.exchange(0);
   const std::uint64_t uploaded = active.progress.bytes_uploaded.exchange(0);
+  const std::uint64_t written = active.progress.values_written.exchange(0);
   measurements_.bytes_read += read;
   measurements_.bytes_uploaded += uploaded;
-  measurements_.values_written += active.progress.values_written.exchange(0);
+  measurements_.values_written += written;
   JobTransfers& transfers = transfers_[at.job.id];
+  transfers.values_merged += written;
   transfers.bytes_read += read;
   transfers.new_bytes += active.step_bytes.CountNew(read);
   active.step_bytes.Add(read);
   if (uploaded > 0 && active.memory.has_upload) active.step_bytes.KeepUpload(read);
+}
+
+std::uint64_t JobDriver::CountWrittenValues() const {
+  std::uint64_t written = measurements_.values_written;
+  for (const auto& entry : active_tasks_) written += entry.second->progress.values_written;
+  return written;
+}
+
+// All tasks share merge-write-rate. A round at that limit stays somewhat below it, because it also
+// scans the copies.
+void JobDriver::MeterRound(ActiveTask& active, const ShardObservation& round,
+                           std::uint64_t written_by_all) const {
+  active.slow_merge.reset();
+  if (round.took < kMeteredRoundMin || round.merge.written == 0) return;
+  const auto seconds = static_cast<std::uint64_t>(round.took / std::chrono::seconds(1));
+  if (config_.merge_write_rate == 0 || written_by_all / seconds < config_.merge_write_rate / 2) {
+    active.slow_merge = std::pair(round.operation.target, round.merge.written / seconds);
+  }
+}
+
+std::map<NodeId, std::uint64_t> JobDriver::SlowMerges() const {
+  const std::lock_guard lock(mutex_);
+  std::map<NodeId, std::uint64_t> rates;
+  for (const auto& entry : active_tasks_) {
+    const ActiveTask& active = *entry.second;
+    if (active.slow_merge && active.metered_step <= model::TaskStep::kCatchUp) {
+      rates.insert(*active.slow_merge);
+    }
+  }
+  return rates;
 }
 
 void JobDriver::MeterStep(const TaskInCluster& at, ActiveTask& active) {

@@ -19,7 +19,7 @@ constexpr std::chrono::milliseconds kReadyAgeMax{2500};
 JobDriver::Turns JobDriver::TurnsOf(const ShardOperation& operation) {
   using enum ShardOperation::Kind;
   if (operation.kind == kUpload) return {operation.target};
-  if (operation.kind == kList || operation.kind == kRemove ||
+  if (operation.kind == kList || operation.kind == kProbe || operation.kind == kRemove ||
       operation.kind == kIndexesAfterDeletion) {
     return {operation.node};
   }

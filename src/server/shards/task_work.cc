@@ -105,6 +105,7 @@ void JobDriver::BeginStep(const TaskInCluster& at, ActiveTask& active) {
   }
   active.is_gated = IsAtGate(at.task());
   active.is_waiting = false;
+  active.timed_wait_ends = Instant();
   active.is_blocked = false;
   // The admission of a busy shard is its last round, which no other task may delay.
   const bool is_last_round =
@@ -165,6 +166,8 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, ActiveTask& 
     active.memory.seen.push_back({operation, ShardObservation::Code::kFailed, active.activity});
     return std::nullopt;
   }
+  const bool is_round = operation.purpose == ShardOperation::Purpose::kRound;
+  const std::uint64_t written_before = is_round ? CountWrittenValues() : 0;
   lock.unlock();
   StepMemory& memory = active.memory;
   // A task holds its slot during its first look at the queues, so that look must not wait.
@@ -176,6 +179,11 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, ActiveTask& 
   lock.lock();
   active.is_blocked = active.IsBlocked();  // Before the progress is reset.
   MeterOperation(at, active);
+  if (is_round) MeterRound(active, memory.seen.back(), CountWrittenValues() - written_before);
+  if (operation.kind == ShardOperation::Kind::kWindow) {
+    active.timed_wait = TimedWait::Cause::kGroupStart;
+    active.timed_wait_ends = began + memory.seen.back().window_opens_in;
+  }
   if (FindTurn(memory.seen) == memory.seen.end() && active.step != model::TaskStep::kAdmit) {
     ReleaseTurns(active);
   }
@@ -184,6 +192,8 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, ActiveTask& 
                              ? std::min<Duration>(GraceOf(at.job), kWithdrawalGraceMax)
                              : GraceOf(at.job);
   active.freshness.since = active.freshness.landed_by = env_.clock.Now() + grace;
+  active.timed_wait = TimedWait::Cause::kGrace;
+  active.timed_wait_ends = active.freshness.landed_by;
   active.is_waiting = true;
   return grace;
 }

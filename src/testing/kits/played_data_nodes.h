@@ -86,9 +86,7 @@ class PlayedDataNodes final : public datanode::DataNodeRpc,
     if (options.mode != copies::Mode::kCompare) destination.insert(lacking.begin(), lacking.end());
     return {.outcome = copies::Outcome::kDone, .missing = lacking.size()};
   }
-  Status Create(const std::string& node, const copies::ShardIdentity& shard,
-                std::stop_token) override {
-    disks[node].try_emplace(shard.id);
+  Status Probe(const std::string&, const copies::ShardIdentity&, std::stop_token) override {
     return {};
   }
   copies::UploadReport Upload(const copies::Pair& pair, const copies::UploadOptions&,

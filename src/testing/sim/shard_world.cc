@@ -50,7 +50,8 @@ class ShardWorld::Leader final : public server::JobStore {
         driver_(world.config_,
                 {*this, world, observer_, world.leader_clock_, world.random_,
                  [&world] { return world.TakeCensus(); },
-                 [this](NodeId id) { return KnowsDiskOf(id) ? "" : "unknown disk"; }}),
+                 [this](NodeId id) { return KnowsDiskOf(id) ? "" : "unknown disk"; }},
+                world.step_down_time),
         verifier_(world.config_, {*this, world, world, world.leader_clock_,
                                   [&world] { return world.TakeCensus(); }, [] {},
                                   [&world](Instant not_before, bool) {
@@ -470,13 +471,14 @@ server::copies::IndexReport ShardWorld::CheckIndex(const std::string& node,
   return {kDone, "", 0, std::exchange(copy.unindexed, 0)};
 }
 
-Status ShardWorld::Create(const std::string& node, const server::copies::ShardIdentity& shard,
-                          std::stop_token stop) {
+Status ShardWorld::Probe(const std::string& node, const server::copies::ShardIdentity& shard,
+                         std::stop_token stop) {
   SimDataNode* target = Reach(node, stop);
   if (target == nullptr) return NodeIsDown();
   if (target->unopened.contains(shard.id)) return Fail(ErrorCode::kInvalid, "failed to open");
-  target->copies.try_emplace(shard.id);
-  return {};
+  if (!target->copies.try_emplace(shard.id).second) return Fail(ErrorCode::kExists, "has a copy");
+  if (on_probed) on_probed();
+  return Remove(node, shard.id, std::move(stop));
 }
 
 Status ShardWorld::Remove(const std::string& node, ShardId shard, std::stop_token stop) {

@@ -106,6 +106,8 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   std::uint64_t merged_values_max = 1'000'000;  ///< More are a partial write.
   /// Replaces a merge's `missing_max` if that is set.
   std::uint64_t large_gap = 1'000'000;
+  Duration step_down_time{};        ///< For the drivers of later leaders.
+  std::function<void()> on_probed;  ///< Between the creation and the removal of its copy.
   std::function<void()> on_uploaded;
   Duration upload_time_min{};
   SlowMerges slow;
@@ -133,8 +135,8 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
                                          server::copies::IndexMode mode,
                                          server::copies::Progress& progress,
                                          std::stop_token stop) override;
-  Status Create(const std::string& node, const server::copies::ShardIdentity& shard,
-                std::stop_token stop) override;
+  Status Probe(const std::string& node, const server::copies::ShardIdentity& shard,
+               std::stop_token stop) override;
   Status Remove(const std::string& node, ShardId shard, std::stop_token stop) override;
 
  private:

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/go/go_time.h"
+#include "model/jobs/move_tasks.h"
 #include "model/lookups.h"
 #include "server/shards/job_advance.h"
 #include "server/shards/task_gates.h"
@@ -66,6 +67,7 @@ boost::json::object TaskJson(const model::Cluster& cluster, std::size_t position
       active != activity.end() && task.step != TaskStep::kFinished ? active->second : task.detail;
   out["missing-values"] = task.missing_values;
   out["differing-values"] = task.differing_values;
+  out["joining"] = task.is_behind && model::HasJoined(task);
   if (const model::ShardView shard = model::FindShard(cluster, task.shard)) {
     const WallTime end{shard.group->end_time};
     out["start"] = FormatGoTime(WallTime{shard.group->start_time});
@@ -166,8 +168,6 @@ boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& acti
                             const JobTransfers& transfers, bool is_blocked, WallTime now) {
   const model::JobProgress& progress = job.progress();
   const JobAdvance advance = AdvanceOf(job, transfers);
-  const std::optional<std::uint64_t> left =
-      is_blocked ? std::nullopt : SecondsLeft(job, now, transfers);
   boost::json::array receivers;
   for (const auto& [position, task] : transfers.tasks) {
     if (task.uploaded > 0) receivers.emplace_back(job.tasks.at(position)->destination.value());
@@ -187,14 +187,27 @@ boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& acti
       {"percent", advance.percent},
       {"bytes", progress.bytes},
       {"bytes-done", BytesDone(job)},
-      {"seconds-left", left ? boost::json::value(*left) : boost::json::value()},
+      {"seconds-left", nullptr},
       {"bytes-advanced", transfers.new_bytes},
+      {"values-merged", transfers.values_merged},
+      {"wait", nullptr},
       {"bytes-per-second", nullptr},
       {"transfer-seconds-left", nullptr},
       {"uploads-to", std::move(receivers)},
       {"clears-strays", ClearsStrays(job)},
       {"waiting", WaitingText(job, activity)}};
   if (model::HasEnded(job.state)) out["finished"] = WholeSeconds(job.advanced_at);
+  std::uint64_t wait_seconds = 0;
+  if (transfers.wait && !model::HasEnded(job.state)) {
+    wait_seconds = static_cast<std::uint64_t>(
+        std::chrono::ceil<std::chrono::seconds>(transfers.wait->left).count());
+    const bool is_grace = transfers.wait->cause == TimedWait::Cause::kGrace;
+    out["wait"] = boost::json::object{{"cause", is_grace ? "grace" : "group-start"},
+                                      {"seconds-left", wait_seconds}};
+  }
+  if (const auto left = SecondsLeft(job, now, transfers); left && !is_blocked) {
+    out["seconds-left"] = std::max(*left, wait_seconds);
+  }
   if (const auto estimate = EstimateTransfers(job, transfers); estimate && !is_blocked) {
     out["bytes-per-second"] = estimate->bytes_per_second;
     out["transfer-seconds-left"] = estimate->time_left.count();

@@ -102,6 +102,7 @@ class FileRelay {
                   [this](datanode::UploadWriter& writer) { return Send(writer); },
                   operation_.shared.tuning.upload_guard);
             });
+    has_found_copy_ = !uploaded && uploaded.error().code == ErrorCode::kExists;
     if (!uploaded && failure_) return tl::unexpected(*failure_);
     if (!uploaded) return Rejection(uploaded.error());
     CopyReader destination(operation_, pair_.destination);
@@ -111,6 +112,7 @@ class FileRelay {
   }
 
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+  [[nodiscard]] bool has_found_copy() const { return has_found_copy_; }
 
  private:
   static tl::unexpected<Failure> Rejection(const Error& error) {
@@ -192,6 +194,7 @@ class FileRelay {
   KnownFiles uploaded_;
   std::map<tsm::FileName, Instant> sent_at_;
   std::uint64_t bytes_ = 0;
+  bool has_found_copy_ = false;
 };
 
 }  // namespace
@@ -248,11 +251,9 @@ UploadReport FileCopies::Upload(const Pair& pair, const UploadOptions& options, 
   FileRelay relay(operation, pair, options);
   CopyReader source(operation, pair.source);
   const Status readable = source.EnsureSafeToFlush().and_then([&] { return source.Peek(); });
-  const Attempt<> step =
-      !readable ? FirstReadFailure(readable.error())
-                : CreateUpcoming(operation.client, pair, options.upcoming).and_then([&] {
-                    return relay.Run();
-                  });
+  const Attempt<> prepared = !readable ? FirstReadFailure(readable.error())
+                                       : CreateUpcoming(operation.client, pair, options.upcoming);
+  const Attempt<> step = prepared.and_then([&] { return relay.Run(); });
   if (step) return {Outcome::kDone, "", relay.bytes()};
   if (step.error().outcome == Outcome::kNotAccepted &&
       datanode::CannotStoreFiles(operation.client, pair.destination, operation.path())) {
@@ -266,7 +267,8 @@ UploadReport FileCopies::Upload(const Pair& pair, const UploadOptions& options, 
   if (step.error().outcome == Outcome::kRetry || step.error().outcome == Outcome::kCut) {
     created_.erase(pair.destination);
   }
-  return {step.error().outcome, step.error().reason, relay.bytes()};
+  return {step.error().outcome, step.error().reason, relay.bytes(),
+          !prepared || relay.has_found_copy()};
 }
 
 Result<bool> FileCopies::IsUnchanged(const std::string& node, const ShardIdentity& shard,
@@ -287,6 +289,33 @@ IndexReport FileCopies::CheckIndex(const std::string& node, const ShardIdentity&
                                    IndexMode mode, Progress& progress, std::stop_token stop) {
   const TaskOperation task(shared_, client_.With(std::move(stop)), shard, progress);
   return CheckIndexOfCopy(task.get(), node, mode);
+}
+
+Status FileCopies::Probe(const std::string& node, const ShardIdentity& shard,
+                         std::stop_token stop) {
+  Progress unobserved;
+  const TaskOperation task(shared_, client_.With(std::move(stop)), shard, unobserved);
+  const Operation& operation = task.get();
+  const auto failed = [](const Error& error) {
+    return Fail(ErrorCode::kUnavailable, error.message);
+  };
+  const std::string found = "data node " + node + " has a copy of shard " +
+                            std::to_string(shard.id.value()) + " that it had not listed";
+  // A copy that is open already may have opened without its files, so it never counts as empty.
+  const Result<bool> is_open = datanode::StreamsShard(operation.client, node, shard.id);
+  if (!is_open) return failed(is_open.error());
+  if (*is_open) return Fail(ErrorCode::kExists, found);
+  // On a full disk, the node can open the copy before the request fails.
+  Status created = operation.client.CreateShard(node, operation.path());
+  if (!created && created.error().code != ErrorCode::kPrecondition) return created;
+  // The removal must directly follow a stream: it can crash a node that has dropped the database,
+  // and such a node sends none.
+  const auto stream = FileStream::Open(operation, node, {.confirms_end = false});
+  if (!stream) return created ? Status(failed(stream.error())) : created;
+  const auto first = (*stream)->Next();
+  if (!first) return failed(first.error());
+  if (*first != nullptr) return Fail(ErrorCode::kRejected, found);
+  return operation.client.EnsureRemoved(node, shard.id).and_then([&] { return created; });
 }
 
 Status FileCopies::Remove(const std::string& node, ShardId shard, std::stop_token stop) {

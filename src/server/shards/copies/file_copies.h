@@ -38,11 +38,8 @@ class FileCopies final : public ShardCopies {
   [[nodiscard]] IndexReport CheckIndex(const std::string& node, const ShardIdentity& shard,
                                        IndexMode mode, Progress& progress,
                                        std::stop_token stop) override;
-  [[nodiscard]] Status Create(const std::string& node, const ShardIdentity& shard,
-                              std::stop_token stop) override {
-    return client_.With(std::move(stop))
-        .CreateShard(node, {shard.database, shard.policy, shard.id});
-  }
+  [[nodiscard]] Status Probe(const std::string& node, const ShardIdentity& shard,
+                             std::stop_token stop) override;
   [[nodiscard]] Status Remove(const std::string& node, ShardId shard,
                               std::stop_token stop) override;
 

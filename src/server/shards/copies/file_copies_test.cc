@@ -37,6 +37,23 @@ TEST_F(FileCopiesTest, ASmallMoveNeedsTwoListingsAndNoStatistics) {
   EXPECT_EQ(s_.statistics_reads + d_.statistics_reads, 0);
 }
 
+TEST_F(FileCopiesTest, AProbeRemovesOnlyTheEmptyCopyThatItHasCreated) {
+  EXPECT_TRUE(copies_->Probe("d", shard_, {}));
+  EXPECT_EQ(d_.copy, nullptr);
+  Fill(d_, Integers("m#!~#v", 0, 5)).OpenWithoutFiles();
+  EXPECT_FALSE(copies_->Probe("d", shard_, {}));
+  d_.is_full = true;
+  EXPECT_FALSE(copies_->Probe("d", shard_, {}));
+  EXPECT_NE(d_.copy, nullptr);
+}
+
+TEST_F(FileCopiesTest, AnUploadDoesNotClaimACopyThatWasThereBefore) {
+  Fill(d_, Integers("m#!~#v", 0, 5));
+  EXPECT_TRUE(Upload().is_destination_untouched);
+  Fill(s_, Integers("m#!~#v", 5, 5));
+  EXPECT_TRUE(Upload().is_destination_untouched);
+}
+
 TEST_F(FileCopiesTest, ALargeFileIsNotStreamedAgainForNewWrites) {
   Restart(TinyLimits());
   const std::uint64_t size =

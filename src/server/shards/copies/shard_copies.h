@@ -114,7 +114,7 @@ struct MergeOptions {
   bool distrusts_log = false;
   /// The merge is one of the *rounds* that precede a join, so the destination takes no other
   /// writes. It reads only the source's files that are new since the last round, and ends with
-  /// kOutrun if writing their values takes nearly as long as they took to arrive.
+  /// kOutrun if clients keep writing about as fast as it does (round_pace.h).
   bool is_round = false;
   bool reads_whole = false;  ///< No file is assumed from an upload or an incremental scan.
   /// From the shard's verdict. If both copies have one of these digests, they are not joined.
@@ -170,6 +170,8 @@ struct UploadReport {
   Outcome outcome = Outcome::kRetry;
   std::string reason{};
   std::uint64_t bytes = 0;
+  /// It failed before it created a copy, so any copy on the destination is not this upload's.
+  bool is_destination_untouched = false;
 };
 
 enum class IndexMode : std::uint8_t {
@@ -219,7 +221,7 @@ class ShardCopies {
                                           Progress& progress, std::stop_token stop) = 0;
 
   /// Creates the shard on the destination, which must have no copy, and relays the source's files
-  /// to it. Unless the outcome is kDone or kHung, the caller removes what the destination has. The
+  /// to it. Unless the outcome is kDone or kHung, the caller removes the copy that it created. The
   /// caller runs one upload or removal at a time on a node.
   [[nodiscard]] virtual UploadReport Upload(const Pair& pair, const UploadOptions& options,
                                             Progress& progress, std::stop_token stop) = 0;
@@ -237,9 +239,14 @@ class ShardCopies {
                                                IndexMode mode, Progress& progress,
                                                std::stop_token stop) = 0;
 
-  /// Creates an empty copy unless the node has one. kInvalid: its copy failed to open.
-  [[nodiscard]] virtual Status Create(const std::string& node, const ShardIdentity& shard,
-                                      std::stop_token stop) = 0;
+  /// Proves that the node has no copy, not even one that it does not list. To do so, it creates the
+  /// shard, which opens any files on the disk, and removes it again if it is empty.
+  /// - kInvalid: the node has a copy that failed to open.
+  /// - kExists: it has an open copy, which this call has not changed.
+  /// - kPrecondition: its disk is full.
+  /// After any error but the first two, the node may list a copy that this call has opened.
+  [[nodiscard]] virtual Status Probe(const std::string& node, const ShardIdentity& shard,
+                                     std::stop_token stop) = 0;
 
   /// Deletes the copy. Succeeds if the node has none.
   [[nodiscard]] virtual Status Remove(const std::string& node, ShardId shard,

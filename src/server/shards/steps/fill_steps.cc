@@ -39,17 +39,25 @@ void StepReplay::Clear() {
   }
   const ShardObservation* listed = List(node);
   if (listed == nullptr) return;
-  if (listed->code == Code::kUnlisted) return Advance(TaskStep::kCopy);
-  if (is(model::CopyOrigin::kUnfinished) || IsExpendable()) {
+  if (listed->code == Code::kUnlisted) return BeginCopyIfAbsent();
+  // A record does not describe files that only the probe has opened.
+  const bool is_recorded = !memory_.may_have_opened_copy;
+  if ((is_recorded && is(model::CopyOrigin::kUnfinished)) || IsExpendable()) {
     if (DeleteUnfinished(node)) Advance(TaskStep::kCopy);
     return;
   }
   std::string version;
-  const Spare spare = ProveSpare(node, was_owner ? Mode::kAddMissing : Mode::kCompare,
-                                 Reach::kAllButAbsent, &version);
-  if (spare == Spare::kUnlisted || (spare == Spare::kProven && Delete(node, version))) {
-    Advance(TaskStep::kCopy);
-  }
+  const Spare spare =
+      ProveSpare(node, is_recorded && was_owner ? Mode::kAddMissing : Mode::kCompare,
+                 Reach::kAllButAbsent, &version);
+  if (spare == Spare::kUnlisted) return BeginCopyIfAbsent();
+  if (spare == Spare::kProven && Delete(node, version)) Advance(TaskStep::kCopy);
+}
+
+// The step to kCopy records the destination's copy as this task's, which allows its deletion
+// without a comparison. A listing cannot justify that, because it omits a copy that is not open.
+void StepReplay::BeginCopyIfAbsent() {
+  if (IsExpendable() || Ask({Kind::kProbe, task_.destination}) != nullptr) Advance(TaskStep::kCopy);
 }
 
 void StepReplay::Copy() {
@@ -59,6 +67,11 @@ void StepReplay::Copy() {
   if (listed == nullptr) return;
   if (listed->code == Code::kOk) {
     if (memory_.has_upload && Owns(memory_.donor)) return CompleteUpload(memory_.donor);
+    // A shared listing may date from the probe, so ask for a new one.
+    if (memory_.rounds == 0 && listed->copy_bytes <= datanode::kBytesWithoutAPointMax) {
+      action_ = TaskRetry{};
+      return;
+    }
     // Restart the step: the new listing gives the node's size without the deleted copy.
     if (!DropEarlierAttempt()) return;
     if (memory_.rounds >= kRoundsMax) {

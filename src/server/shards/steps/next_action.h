@@ -33,12 +33,13 @@
 //                     Then prove by another merge that B has all its points.
 //   kDelete   B       Delete A's copy, unless it has changed since that proof.
 //
-// The step kClear takes three calls:
+// The step kClear takes these calls:
 //
 //   StepMemory::seen                  NextAction() returns
 //   empty                             the operation kHandoff for B
 //   kHandoff: kOk                     the operation kList for B
-//   kHandoff: kOk, kList: kUnlisted   the command AdvanceTask, to kCopy
+//   kHandoff: kOk, kList: kUnlisted   the operation kProbe for B
+//   the same, and kProbe: kOk         the command AdvanceTask, to kCopy
 //
 // If the leader crashes after the second call, the next leader finds the task at kClear with no
 // observations, and begins again with kHandoff. Every operation must therefore be safe to repeat.
@@ -83,7 +84,7 @@ struct ShardOperation {
     kTurn,
     kWindow,  ///< Deleting on `node` now cannot hide series (removal_window.h).
     kRank,    ///< Whether another owner's copy is a better one to upload than that on `node`.
-    kCreate,  ///< Creates an empty copy on `node`; refused if the node has one that failed to open.
+    kProbe,   ///< `node` has no copy, not even one that it does not list.
     kUpload,  ///< Copies the files from `node` to `target`, which has no copy.
     kMerge,   ///< Compares `node` with `target`, and writes to `target` as `mode` says.
     kRemove,  ///< Deletes the files on `node`, which is no owner.
@@ -156,6 +157,8 @@ struct ShardObservation {
   copies::MergeReport merge{};
   copies::IndexReport index{};  ///< kIndex.
   Duration took{};
+  Duration window_opens_in{};  ///< kOutOfWindow: set if the start of a shard group is a cause.
+  bool may_have_opened_copy = false;  ///< kProbe.
 };
 
 /// Why a task waits. Each cause has its own bound.
@@ -173,8 +176,10 @@ struct StepMemory {
   std::map<WaitCause, Duration> waited{};
   /// The destination holds a finished upload in which no comparison has found a fault.
   bool has_upload = false;
-  /// An upload has reached the destination, so its copy is this task's. Until then, the node may
-  /// have an earlier copy, which it does not list if it failed to open. Lasts into kDiscard.
+  /// At kClear: a probe may have left a copy open, which is empty or has points of unknown age.
+  bool may_have_opened_copy = false;
+  /// An upload has reached the destination, so its copy is this task's. Until then, it may have
+  /// files that were put there after the probe. Lasts into kDiscard.
   bool has_sent_files = false;
   /// The driver's gate lets the task join without its move.
   bool joins_alone = false;

@@ -54,7 +54,7 @@ void StepMemory::Add(ShardObservation observation) {
   const ShardOperation& operation = last.operation;
   written += last.merge.written;
   if (last.merge.has_created) created.insert(operation.target);
-  if (operation.kind == Kind::kCreate && last.code == kOk) created.insert(operation.node);
+  may_have_opened_copy = may_have_opened_copy || last.may_have_opened_copy;
   if (last.code == kNeedsUpload) fuller = operation.node;
   if (operation.kind == Kind::kUpload) {
     if (last.code == kCut) ++cut_uploads;
@@ -170,6 +170,8 @@ bool StepReplay::FindObstacle() {
     for (const NodeId node : memory_.created) {
       if (Exists(node) && !Delete(node)) return true;
     }
+    const bool has_probe_copy = memory_.may_have_opened_copy && Exists(task_.destination);
+    if (has_probe_copy && !Delete(task_.destination)) return true;
     GiveUp(TaskResult::kShardGone, "the shard expired or was dropped");
   } else if ((fills || IsAdmitted()) && !Exists(task_.destination)) {
     GiveUp(TaskResult::kNodeRemoved, "the destination was removed from the cluster");
@@ -231,6 +233,11 @@ void StepReplay::GiveUp(TaskResult result, const std::string& why) {
   }
   if (IsRetiring() && result == TaskResult::kCancelled && has_disowned) {
     return Finish(result, "the source was already disowned; the sweep will delete its files");
+  }
+  // See LeaveCopy(): the sweep then compares the copy, and never merges it.
+  if (memory_.may_have_opened_copy && IsShardLive() && Exists(task_.destination) &&
+      !Owns(task_.destination)) {
+    return Finish(result, why, Disown(task_.destination, {}, false));
   }
   // The destination's copy may now be the best one. Apply() records it as a surplus copy.
   if (task_.step == TaskStep::kCopy && OwnerDisks(job_.absent).are_all_displaced())

@@ -47,6 +47,7 @@ class StepReplay {
 
   // fill_steps.cc
   void Clear();
+  void BeginCopyIfAbsent();
   void Copy();
   [[nodiscard]] bool DropEarlierAttempt();
   /// How many values of the destination's copy a donor lacks. 0 if any donor has them all.

@@ -83,9 +83,7 @@ class Comparisons final : public server::copies::ShardCopies {
                            std::stop_token) override {
     return NotModelled();
   }
-  Status Create(const std::string&, const Shard&, std::stop_token) override {
-    return NotModelled();
-  }
+  Status Probe(const std::string&, const Shard&, std::stop_token) override { return NotModelled(); }
   Status Remove(const std::string&, ShardId, std::stop_token) override { return NotModelled(); }
 
  private:
