@@ -77,6 +77,9 @@ struct ShardWork {
   /// Set if `are_copies_equal` rests on an earlier verdict. The copy that the backup reads must
   /// then have its tsm::CopyDigest from here.
   std::map<NodeId, std::uint64_t> verified_digests = {};
+  /// The nodes that a job is adding to the owners, or has just removed. They may have missed
+  /// overwrites, so the other copies' values win.
+  std::set<NodeId> outranked = {};
 };
 
 /// The leader's record that the replicas of a shard were equal.

@@ -36,15 +36,16 @@ int AttemptsFor(const Error& error) {
 }
 
 /// Returns the owners that have a copy, with the best one last. If the copies are equal, that is
-/// `preferred`, or else the least loaded node. If they differ, it is the owner of the largest copy,
-/// so that its values win in a restore.
+/// `preferred`, or else the least loaded node. If they differ, it is the owner of the largest copy
+/// that is not outranked, so that its values win in a restore.
 std::vector<NodeId> OrderCopies(const ShardWork& shard, NodeId preferred,
                                 std::map<NodeId, std::uint64_t>& load) {
   std::vector<NodeId> copies;
   for (const auto& [node, stamp] : shard.copies) copies.push_back(node);
   std::ranges::sort(copies, {}, [&](NodeId node) {
-    return shard.are_copies_equal ? std::tuple(node == preferred, ~load[node], node)
-                                  : std::tuple(false, shard.copies.at(node).bytes, node);
+    return shard.are_copies_equal
+               ? std::tuple(node == preferred, ~load[node], node)
+               : std::tuple(!shard.outranked.contains(node), shard.copies.at(node).bytes, node);
   });
   return copies;
 }

@@ -165,6 +165,7 @@ tl::expected<BackupOptions, CommandError> ParseBackupOptions(const CommandFlags&
   options.patience = flags.wait == Duration::zero()
                          ? Duration(kDefaultPatience)
                          : std::min<Duration>(flags.wait, std::chrono::hours(24));
+  options.outlasts_timed_waits = flags.wait == Duration::zero();
   options.keep = ParseUnsigned(flags.keep).value_or(0);
   if (!flags.keep.empty() && options.keep == 0) {
     return InvalidFlag("keep", flags.keep, "give a number of backups, at least 1");

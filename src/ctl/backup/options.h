@@ -26,6 +26,8 @@ struct BackupOptions {
   std::size_t keep = 0;                ///< 0: do not prune.
   std::uint64_t bytes_per_second = 0;  ///< 0: unlimited.
   Duration patience{};  ///< For handoff, a move or a restart, and for a comparison to advance.
+  /// Without -wait: a job's wait does not use up `patience` if the leader knows its end.
+  bool outlasts_timed_waits = false;
 };
 
 /// -db, -rp, -shard, -start and -end.

@@ -123,6 +123,7 @@ class PointBackup {
                                                 CurrentMetadata* saved) {
     BackupSummary summary;
     std::map<ShardId, backup::ShardWork> done;
+    if (saved->is_almanac) new_owners_ = NewOwners(invocation_, saved->state);
     for (int pass = 0; pass == 0 || (pass <= kRepetitionsMax && SelectDisturbed(done, *saved));
          ++pass) {
       const CommandResult passed = RunPass(repository, saved, &summary);
@@ -179,9 +180,10 @@ class PointBackup {
       if (shard.is_disturbed && !shard.doubts.empty()) disturbance.shards.insert(shard.path.id);
     }
     if (disturbance.shards.empty()) return false;
-    const std::optional<model::PublicState> state = AwaitShardsSettled(
-        invocation_, client_, options_.selection, disturbance, options_.patience);
+    const std::optional<model::PublicState> state =
+        AwaitShardsSettled(invocation_, client_, options_, disturbance);
     if (!state) return false;
+    if (saved.is_almanac) new_owners_ = NewOwners(invocation_, *state);
     std::vector<model::Node> present = state->data_nodes->nodes;
     std::erase_if(present, [&](const model::Node& node) { return absent_.contains(node.id); });
     nodes_ = std::make_unique<backup::Nodes>(client_, probe_, present,
@@ -191,7 +193,9 @@ class PointBackup {
     shards_.clear();
     former_owners_.clear();
     for (backup::ShardWork& shard : backup::SelectShards(*state, options_.selection)) {
-      if (!disturbance.shards.contains(shard.path.id)) continue;
+      if (!disturbance.shards.contains(shard.path.id) || new_owners_.IsJoining(shard.path.id)) {
+        continue;
+      }
       const backup::ShardWork& earlier = done.at(shard.path.id);
       shard.archive = earlier.archive;
       AddFormerOwners(earlier.owners, listings, &shard);
@@ -211,6 +215,7 @@ class PointBackup {
       }
       shard->owners.insert(std::ranges::upper_bound(shard->owners, node), node);
       former_owners_[shard->path.id].insert(node);
+      shard->outranked.insert(node);
     }
   }
 
@@ -269,6 +274,7 @@ class PointBackup {
     }
     for (backup::ShardWork& shard : shards_) {
       if (std::ranges::any_of(shard.owners, has_stopped)) shard.is_disturbed = true;
+      new_owners_.Mark(&shard);
       const auto queued = queues_.doubts.find(shard.path.id);
       if (queued == queues_.doubts.end()) continue;
       shard.doubts.insert(shard.doubts.end(), queued->second.begin(), queued->second.end());
@@ -387,6 +393,7 @@ class PointBackup {
   backup::QueueDoubts queues_;
   bool are_all_queues_seen_ = false;
   std::map<ShardId, std::set<NodeId>> former_owners_;  ///< Those that the current pass reads.
+  NewOwners new_owners_;  ///< Read after the metadata of the current pass, and before its copies.
   std::set<ShardId> copied_;
   std::map<NodeId, std::string> addresses_;  ///< Of the nodes that could not confirm a stream.
 };

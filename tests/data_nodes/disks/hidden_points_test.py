@@ -84,13 +84,6 @@ class HiddenPoints(job_kit.JobCase):
                 self.assertEqual(source.shard_files(DATABASE, 1), [])
                 self.assertEqual(source.count(DATABASE), len(numbers_on(destination)) + 4000)
 
-    def let_last_group_start_in(self, seconds):
-        state = {"Term": 1, "Index": 1, **self.cluster.metadata()}
-        group = state["Databases"][0]["RetentionPolicies"][0]["ShardGroups"][-1]
-        group["StartTime"] = time.time_ns() + seconds * 10**9
-        self.cluster.write_command("SetData", Data=state)
-        return group["StartTime"]
-
     def test_odd_names_block_no_heal(self):
         for index in INDEXES:
             with self.subTest(index):

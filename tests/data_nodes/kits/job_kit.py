@@ -126,6 +126,13 @@ class JobCase(unittest.TestCase):
         pc.wait_for(f"{node.name} has no file of shard {shard}", lambda: not node.shard_files(DATABASE, shard),
                     seconds, 0.1)
 
+    def let_last_group_start_in(self, seconds: int) -> int:
+        state: dict[str, Any] = {"Term": 1, "Index": 1, **self.cluster.metadata()}
+        group = state["Databases"][0]["RetentionPolicies"][0]["ShardGroups"][-1]
+        group["StartTime"] = time.time_ns() + seconds * 10**9
+        self.cluster.write_command("SetData", Data=state)
+        return int(group["StartTime"])
+
     def stray_reasons(self) -> list[dict[str, Any]]:
         return [reason for reason in self.cluster.leader().get_json("/health")["reasons"] if "stray" in reason["code"]]
 
