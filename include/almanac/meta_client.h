@@ -86,7 +86,7 @@ struct Freshness {
   /// clock. A held poll confirms when it ends, so that up to about a minute is normal. Time in
   /// which the machine was suspended isn't counted.
   std::chrono::nanoseconds age{};
-  /// How often the history changed under us (another cluster, or one that was recovered).
+  /// How often the history changed under us (another cluster, a recovery or a rollback).
   std::uint64_t resets = 0;
   std::string last_error;    ///< Of the last attempt to reach a server; empty after a success.
   std::uint64_t deltas = 0;  ///< Deltas that were applied and verified.
@@ -103,7 +103,8 @@ struct Freshness {
 /// are under way at once; more wait.
 ///
 /// What metadata() returns never goes back: a lower index comes only with another group, which
-/// Freshness::resets counts.
+/// Freshness::resets counts. If the servers lose changes that this client has seen, its calls fail
+/// with kInternal and the cause; Open() drops such changes from the saved metadata.
 class MetaClient {
  public:
   /// Checks the options; no input or output yet. kInvalid names what is wrong.

@@ -6,7 +6,7 @@ add_library(almanac STATIC
   cache/auth_cache.cc api/authorization.cc rpc/authorization_header.cc client_errors.cc rpc/command_runner.cc core.cc
   json_answers.cc api/logging.cc api/meta_client.cc api/meta_client_databases.cc api/meta_client_nodes.cc
   api/meta_client_servers.cc api/meta_client_shards.cc api/meta_client_users.cc api/metadata.cc
-  api/metadata_views.cc cache/delta_sync.cc cache/poller.cc rpc/router.cc
+  api/metadata_views.cc cache/delta_sync.cc cache/poller.cc rpc/router.cc rpc/contacts.cc rpc/cluster_choice.cc
   cache/saved_state.cc rpc/server_list.cc rpc/session.cc rpc/shared_connections.cc cache/snapshot_answer.cc cache/snapshot_cell.cc)
 target_include_directories(almanac PUBLIC ${PROJECT_SOURCE_DIR}/include PRIVATE ${PROJECT_SOURCE_DIR}/src)
 add_library(almanac::almanac ALIAS almanac)
@@ -20,6 +20,7 @@ almanac_test(client_test
   SOURCES cache/auth_cache_test.cc api/authorization_test.cc api/command_calls_test.cc client_errors_test.cc
           rpc/credentials_test.cc rpc/execute_test.cc cache/following_test.cc api/logging_test.cc opening_test.cc cache/saved_state_test.cc
           cache/delta_sync_test.cc rpc/session_test.cc cache/snapshot_cell_test.cc rpc/strangers_test.cc
+          cache/rollback_test.cc rpc/cluster_choice_test.cc rpc/contacts_test.cc
   DEPS almanac_kit_client almanac almanac_base almanac_http almanac_http_client almanac_model almanac_testing
        almanac_wire)
 # Replaces operator new, so that it stands alone; sanitizers bring their own.

@@ -14,6 +14,7 @@
 #include "client/cache/snapshot_answer.h"
 #include "client/client_errors.h"
 #include "client/json_answers.h"
+#include "client/rpc/cluster_choice.h"
 #include "client/rpc/shared_connections.h"
 #include "http/url.h"
 
@@ -23,6 +24,8 @@ namespace {
 /// Between two writes of what is saved: each costs an fsync.
 constexpr std::chrono::seconds kSaveInterval{1};
 constexpr std::chrono::milliseconds kOpenLook{10};
+/// How long silent servers may delay a call that the cache can answer.
+constexpr std::chrono::milliseconds kCacheCheckPatience{500};
 
 Ask SnapshotAsk(std::string target, Deadline deadline) {
   Ask ask;
@@ -84,7 +87,8 @@ Core::Core(MetaClientOptions options, Effects effects)
           authorization_, options_.tls.enabled ? "https" : "http",
           [this](const std::string& server, Deadline deadline) { return Follow(server, deadline); },
           options_.origin}),
-      runner_(*effects_.clock, router_, session_, cell_, deltas_),
+      runner_(*effects_.clock, router_, session_, cell_, deltas_,
+              [this](Deadline deadline) { return SyncWithLeader(deadline); }),
       poller_(*effects_.clock, router_, servers_, cell_, closing_, deltas_),
       own_tcp_address_(options_.own_tcp_address) {}
 
@@ -153,7 +157,8 @@ Status Core::LoadSaved() {
 /// A server that has joined no cluster answers, too, with nothing: that counts only if no server
 /// has more to say, once all have answered, or half of the time is over. One that refuses must not
 /// speak for those that are only away, either.
-Expected<Core::Fetched> Core::AskForState(Deadline deadline, std::optional<int> rounds_max) {
+Expected<Core::Fetched> Core::AskForState(Deadline deadline, std::optional<int> rounds_max,
+                                          const std::vector<std::string>& only) {
   const Instant began = clock().Now();
   std::optional<SnapshotAnswer> found;
   std::optional<SnapshotAnswer> empty;
@@ -183,6 +188,7 @@ Expected<Core::Fetched> Core::AskForState(Deadline deadline, std::optional<int> 
       return Verdict::kNotDone;
     };
     ask.rounds_max = 1;
+    ask.servers = only;
     auto answer = router_.Send(ask);
     if (closing_.is_closed()) return ClosedError();
     if (answer && found) return Fetched{answer->server, std::move(*found)};
@@ -209,11 +215,26 @@ Expected<void> Core::FirstSnapshot(Deadline deadline) {
     const std::lock_guard lock(mutex_);
     return restored_from_.has_value();
   }();
-  const auto answer = AskForState(deadline, has_saved ? std::optional<int>(1) : std::nullopt);
+  const auto rounds_max = has_saved ? std::optional<int>(1) : std::nullopt;
+  const Instant began = clock().Now();
+  auto answer = AskForState(deadline, rounds_max);
+  const model::GroupId group = answer ? answer->snapshot.cluster->group_id() : model::GroupId{};
+  // A refusal may come from the wrong cluster too: a new one has no users.
+  if (!servers_.KnowsGroup() && (!answer || group != model::GroupId{})) {
+    const Instant now = clock().Now();
+    const auto chosen = ResolveClusterConflict(router_.contacts(), servers_.All(), began,
+                                               now + (deadline - now) / 2);
+    if (chosen && chosen->group != group)
+      answer = AskForState(deadline, rounds_max, chosen->servers);
+  }
   if (answer) {
     // An older version than the saved one is dropped, and so is another cluster's; the poll waits
     // for the server to catch up, or finds one of ours.
-    (void)TakeSnapshot(*answer, deadline);
+    const auto current = TakeSnapshot(*answer, deadline);
+    if (current && servers_.KnowsGroup() &&
+        (*current)->index() > answer->snapshot.cluster->index()) {
+      DropSavedIfRolledBack(deadline);
+    }
     return {};
   }
   const ClientError& error = answer.error();
@@ -223,6 +244,19 @@ Expected<void> Core::FirstSnapshot(Deadline deadline) {
   log::Warn("No meta server responds; starting from the saved metadata",
             {{"error", error.message}});
   return {};
+}
+
+void Core::DropSavedIfRolledBack(Deadline deadline) {
+  const ClusterPtr saved = cell_.Load();
+  const auto fetched = AskLeaderForState(DeltaOffer(), deadline, 1);
+  if (!fetched) return;
+  const ClusterPtr& leaders = fetched->snapshot.cluster;
+  if (leaders->group_id() == saved->group_id() && leaders->index() < saved->index()) {
+    log::Warn("The cluster's metadata went back; dropping the saved metadata",
+              {{"saved_index", saved->index().value()}, {"index", leaders->index().value()}});
+    cell_.AcceptRollback(leaders, clock().Now());
+  }
+  (void)TakeSnapshot(*fetched, deadline);
 }
 
 Expected<ClusterPtr> Core::TakeSnapshot(const Fetched& fetched, Deadline deadline) {
@@ -328,7 +362,7 @@ void Core::Close() {
 Expected<void> Core::CheckOpen() const {
   switch (state_.load()) {
     case State::kOpen:
-      if (!closing_.is_closed()) return {};
+      if (!closing_.is_closed()) return cell_.CheckNoRollback();
       return ClosedError();
     case State::kNew:
       return ClientError{ClientErrorCode::kClosed, "meta client not open"};
@@ -336,6 +370,15 @@ Expected<void> Core::CheckOpen() const {
       break;
   }
   return ClosedError();
+}
+
+Expected<void> Core::CheckCache(Deadline deadline) {
+  if (CheckOpen() && servers_.KnowsGroup() &&
+      (poller_.has_lost_contact() || !cell_.last_contact())) {
+    const Instant now = clock().Now();
+    (void)SyncWithLeader(now + std::min<Duration>((deadline - now) / 2, kCacheCheckPatience), 1);
+  }
+  return CheckOpen();
 }
 
 Expected<Metadata> Core::Execute(const model::Command& command, Deadline deadline) {
@@ -350,10 +393,12 @@ Expected<Answer> Core::Request(const Ask& ask) {
   return router_.Send(ask);
 }
 
-Expected<Core::Fetched> Core::AskLeaderForState(const DeltaOffer& offer, Deadline deadline) {
+Expected<Core::Fetched> Core::AskLeaderForState(const DeltaOffer& offer, Deadline deadline,
+                                                std::optional<int> rounds_max) {
   std::optional<SnapshotAnswer> found;
   Ask ask = SnapshotAsk("/?index=0&consistent=true" + offer.parameter, deadline);
   ask.prefers_leader = true;
+  ask.rounds_max = rounds_max;
   const auto is_requested_delta = [&](const http::ClientResponse& response) {
     return response.status == kDeltaStatus && offer.base != nullptr;
   };
@@ -367,7 +412,7 @@ Expected<Core::Fetched> Core::AskLeaderForState(const DeltaOffer& offer, Deadlin
   if (!answer) return answer.error();
   if (!found) {
     if (is_requested_delta(answer->response)) {
-      return AskLeaderForState(DeltaSync::Rejection(), deadline);
+      return AskLeaderForState(DeltaSync::Rejection(), deadline, rounds_max);
     }
     return ClientError{ClientErrorCode::kInvalid, ErrorTextOf(answer->response)};
   }
@@ -379,11 +424,19 @@ Expected<Core::Fetched> Core::AskLeaderForState(const DeltaOffer& offer, Deadlin
   return Fetched{answer->server, std::move(*found)};
 }
 
+Expected<ClusterPtr> Core::SyncWithLeader(Deadline deadline, std::optional<int> rounds_max) {
+  const ClusterPtr before = cell_.Load();
+  const auto fetched = AskLeaderForState(deltas_.Offer(before), deadline, rounds_max);
+  if (!fetched) return fetched.error();
+  cell_.CompareWithLeader(before, fetched->snapshot.cluster);
+  if (auto taken = TakeSnapshot(*fetched, deadline); !taken) return taken;
+  if (auto intact = cell_.CheckNoRollback(); !intact) return intact.error();
+  return cell_.Load();
+}
+
 Expected<Metadata> Core::ReadConsistent(Deadline deadline) {
   if (auto open = CheckOpen(); !open) return open.error();
-  const auto fetched = AskLeaderForState(deltas_.Offer(cell_.Load()), deadline);
-  if (!fetched) return fetched.error();
-  auto cluster = TakeSnapshot(*fetched, deadline);
+  auto cluster = SyncWithLeader(deadline);
   if (!cluster) return cluster.error();
   return Metadata(std::move(*cluster));
 }
@@ -392,7 +445,7 @@ Expected<Metadata> Core::Await(const std::function<bool(const model::Cluster&)>&
                                Deadline deadline, const std::stop_token& stop) {
   if (auto open = CheckOpen(); !open) return open.error();
   if (ClusterPtr cluster = cell_.Await(holds, deadline, stop)) return Metadata(std::move(cluster));
-  if (closing_.is_closed()) return ClosedError();
+  if (auto open = CheckOpen(); !open) return open.error();
   if (stop.stop_requested()) return ClientError{ClientErrorCode::kClosed, "the wait was cancelled"};
   return ClientError{ClientErrorCode::kTimeout, "the change did not arrive before the deadline"};
 }

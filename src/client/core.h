@@ -77,8 +77,12 @@ class Core {
     const Timeout usual(options_.call_timeout);  // As a Timeout it is never too long to be added.
     return clock().Now() + timeout.Or(usual.Or({}));
   }
-  /// kClosed unless the client is open.
+  /// kClosed unless the client is open; kInternal while the cache has changes that the servers
+  /// lost.
   [[nodiscard]] Expected<void> CheckOpen() const;
+  /// The same, for a call that may report success from the cache alone. If the polls have lost
+  /// contact, it first tries briefly to ask the leader.
+  [[nodiscard]] Expected<void> CheckCache(Deadline deadline);
 
   /// The version in which the command shows.
   [[nodiscard]] Expected<Metadata> Execute(const model::Command& command, Deadline deadline);
@@ -115,8 +119,12 @@ class Core {
 
   [[nodiscard]] Status LoadSaved();
   [[nodiscard]] Expected<void> FirstSnapshot(Deadline deadline);
-  /// Asks for the whole state: each server once, or until the deadline.
-  [[nodiscard]] Expected<Fetched> AskForState(Deadline deadline, std::optional<int> rounds_max);
+  /// Asks for the whole state: each server once, or until the deadline. Asks all servers if `only`
+  /// is empty.
+  [[nodiscard]] Expected<Fetched> AskForState(Deadline deadline, std::optional<int> rounds_max,
+                                              const std::vector<std::string>& only = {});
+  /// Replaces the saved version if the leader of its group confirms that it has an older one.
+  void DropSavedIfRolledBack(Deadline deadline);
   /// For the router: takes the state of `server`, whose group our cluster has become.
   [[nodiscard]] bool Follow(const std::string& server, Deadline deadline);
   /// All of its threads or, where the machine has too few, none.
@@ -128,7 +136,11 @@ class Core {
   /// Offers a server's state to the cell. The version that is current afterwards.
   [[nodiscard]] Expected<ClusterPtr> TakeSnapshot(const Fetched& fetched, Deadline deadline);
   /// The leader's state after a read barrier.
-  [[nodiscard]] Expected<Fetched> AskLeaderForState(const DeltaOffer& offer, Deadline deadline);
+  [[nodiscard]] Expected<Fetched> AskLeaderForState(const DeltaOffer& offer, Deadline deadline,
+                                                    std::optional<int> rounds_max);
+  /// Brings the cell up to that state, or finds a rollback.
+  [[nodiscard]] Expected<ClusterPtr> SyncWithLeader(Deadline deadline,
+                                                    std::optional<int> rounds_max = std::nullopt);
 
   const pid_t process_ = ::getpid();
   const MetaClientOptions options_;

@@ -254,9 +254,9 @@ TEST(Opening, ARefusalOfAClusterIsFinal) {
     nothing.index = MetaIndex(1);
     const std::string empty = wire::EncodeData(nothing);
     std::atomic<int> refused{0};
-    service.SetOverride([&](const std::string& server, const http::ClientRequest&) {
+    service.SetOverride([&](const std::string& server, const http::ClientRequest& request) {
       if (server == FakeService::AddressOf(3)) return http::ClientResponse{200, {}, empty};
-      ++refused;
+      if (!request.url.ends_with("/ping")) ++refused;
       return refusal;
     });
     for (const int up : {3, 2, 1}) {
@@ -289,6 +289,7 @@ TEST(Opening, AnAnswerThatWasNotThroughInTimeGetsMore) {
   // By a name that is not in the list of members: there a poll ends after two seconds.
   MetaClientOptions options = TestOptions();
   options.servers = {"alias:8091"};
+  options.use_deltas = false;
   std::atomic<std::int64_t> longest{0};
   std::atomic<bool> is_slow{false};
   service.SetHook([&](const std::string&, const http::ClientRequest& request) {

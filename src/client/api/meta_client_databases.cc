@@ -72,7 +72,9 @@ std::optional<std::int64_t> Count(std::optional<std::chrono::nanoseconds> span) 
 
 Expected<Held<DatabaseView>> MetaClient::CreateDatabase(std::string name, Timeout timeout) {
   const Deadline deadline = core_->DeadlineOf(timeout);
-  if (auto open = core_->CheckOpen(); !open) return open.error();
+  const auto usable =
+      metadata().FindDatabase(name) ? core_->CheckCache(deadline) : core_->CheckOpen();
+  if (!usable) return usable.error();
   Metadata now = metadata();
   if (const DatabaseView view = now.FindDatabase(name)) {
     return Held<DatabaseView>{std::move(now), view};

@@ -20,7 +20,8 @@ using client::RunCommand;
 Expected<Held<UserView>> MetaClient::CreateUser(std::string name, std::string_view password,
                                                 bool admin, Timeout timeout) {
   const Deadline deadline = core_->DeadlineOf(timeout);
-  if (auto open = core_->CheckOpen(); !open) return open.error();
+  const auto usable = metadata().FindUser(name) ? core_->CheckCache(deadline) : core_->CheckOpen();
+  if (!usable) return usable.error();
   Metadata now = metadata();
   if (const UserView user = now.FindUser(name)) {
     if (user.is_admin() == admin && credentials::CheckPassword(password, user.hash())) {

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "client/cache/snapshot_answer.h"
 #include "client/json_answers.h"
+#include "client/rpc/cluster_choice.h"
 
 namespace almanac::client {
 namespace {
@@ -21,6 +22,10 @@ constexpr std::chrono::milliseconds kPollSpan{25'000};
 constexpr std::chrono::milliseconds kWaitMin{2'500};
 constexpr std::uint64_t kWaitSpreadMillis = 1'000;
 constexpr std::chrono::milliseconds kWaitGrace{2'500};
+/// Replaces kWaitMin at a server that is behind the cache, so that a rollback is noticed soon.
+constexpr std::chrono::milliseconds kWaitAheadMin{250};
+/// For a consistent read, which brings the full metadata after a rollback.
+constexpr std::chrono::seconds kRollbackPatience{6};
 /// After about kPollSpan without a change, another server is asked: this one may be stuck.
 constexpr int kQuietPollsMax = 8;
 /// A server that is no member may have nothing to say for ever.
@@ -47,25 +52,51 @@ std::string Poller::last_error() const {
   return last_error_;
 }
 
-void Poller::NextServer() {
+std::optional<std::string> Poller::FindResponding(const std::vector<std::string>& in_turn,
+                                                  Instant since) {
+  const auto has_first = [&](const std::vector<Contact>& found) {
+    return !found.empty() && found.front().server == in_turn.front();
+  };
+  const std::vector<Contact> heard = router_.contacts().Find({in_turn, has_first, since});
+  if (!heard.empty()) return heard.front().server;
+  const model::GroupId ours = servers_.OurGroup();
+  const auto has_ours = [&](const std::vector<Contact>& found) {
+    return std::ranges::count(found, ours, &Contact::group) > 0;
+  };
+  for (const Contact& other : router_.contacts().Find({servers_.All(), has_ours, since})) {
+    if (other.group == ours) return other.server;
+  }
+  return std::nullopt;
+}
+
+void Poller::NextServer(Instant since) {
   is_checked_ = false;
   quiet_polls_ = 0;
   asks_for_all_ = false;
   const std::vector<std::string> members = servers_.Members();
   // Others only when no member answers.
   const bool is_members_turn = static_cast<std::size_t>(failures_) < members.size();
-  const std::vector<std::string> all = is_members_turn ? members : servers_.All();
+  std::vector<std::string> all = is_members_turn ? members : servers_.All();
   if (all.empty()) {
     server_.clear();
     return;
   }
   const auto at = std::find(all.begin(), all.end(), server_);
   // The first one by chance: clients spread over the servers.
-  server_ = at == all.end() ? all[router_.RandomBelow(all.size())]
-                            : all[static_cast<std::size_t>(at - all.begin() + 1) % all.size()];
+  const auto next = at == all.end()
+                        ? all.begin() + static_cast<std::ptrdiff_t>(router_.RandomBelow(all.size()))
+                        : at + 1;
+  std::rotate(all.begin(), next, all.end());
+  if (!servers_.KnowsGroup()) {
+    server_ = all.front();
+    return;
+  }
+  // While nothing responds, the address that worked last is the most likely to work again.
+  server_ = FindResponding(all, since).value_or(servers_.Knows(server_) ? server_ : all.front());
 }
 
 void Poller::Failed(std::string error) {
+  has_lost_contact_.store(true);
   const Instant now = clock_.Now();
   if (now >= next_complaint_ && !closing_.is_closed()) {
     next_complaint_ = now + kComplaintInterval;
@@ -100,7 +131,7 @@ void Poller::Run() {
 }
 
 Poller::Step Poller::Poll() {
-  if (!is_checked_) {
+  if (!is_checked_ || !cell_.CheckNoRollback()) {
     if (CheckServer() == Step::kBad) return Step::kBad;
     is_checked_ = true;
   }
@@ -111,19 +142,21 @@ Poller::Step Poller::Poll() {
   ask.target += offer.parameter;
   ask.max_response_bytes = kSnapshotBytesMax;
   ask.accepts_gzip = true;
-  const bool is_bounded = !offer.parameter.empty() && servers_.IsMember(server_);
+  const bool is_bounded = !offer.parameter.empty();
   std::chrono::milliseconds wait{0};
   if (is_bounded) {
-    wait = kWaitMin + std::chrono::milliseconds(router_.RandomBelow(kWaitSpreadMillis));
+    wait = (is_ahead_ ? kWaitAheadMin : kWaitMin) +
+           std::chrono::milliseconds(router_.RandomBelow(kWaitSpreadMillis));
     ask.target += "&wait=" + std::to_string(wait.count());
   }
   const bool is_watched = is_bounded && !is_patient_;
   const Instant began = clock_.Now();
-  const Duration patience = is_watched ? Duration(wait + kWaitGrace) : LongPatience();
+  const Duration patience = is_watched ? Duration(wait + kWaitGrace) : LongPatience(is_bounded);
   auto response = router_.SendOnce(ask, server_, began + patience);
   if (is_watched && !response && response.error().code == ErrorCode::kTimeout) {
     is_patient_ = true;
-    NextServer();
+    has_lost_contact_.store(true);
+    NextServer(clock_.Now());
     return Step::kGood;
   }
   if (!response && response.error().code == ErrorCode::kTimeout) {
@@ -144,9 +177,10 @@ Poller::Step Poller::Poll() {
   return TakeAnswer(*response, offer);
 }
 
-Duration Poller::LongPatience() {
+Duration Poller::LongPatience(bool is_bounded) {
   // Index 0 is answered at once: what takes long then is the way.
-  const bool may_take_long = servers_.IsMember(server_) || asks_for_all_;
+  const bool may_take_long =
+      (servers_.IsMember(server_) && !is_ahead_) || asks_for_all_ || is_bounded;
   const std::chrono::milliseconds span =
       (may_take_long ? kPollSpan : kStrangerPollSpan) *
       (1 << std::min(unfinished_ / kUnfinishedMax, kDoublingsMax));
@@ -162,7 +196,7 @@ Poller::Step Poller::TakeUnchanged(const http::ClientResponse& response) {
       GroupOf(response) == cluster->group_id() && IndexOf(response) == cluster->index();
   const bool is_current = is_level && !IsMarkedStale(response);
   if (is_level) is_marked_stale_.store(!is_current);
-  if (is_current) cell_.Confirm(clock_.Now());
+  if (is_current) Confirm();
   if (!is_current || ++quiet_polls_ >= kQuietPollsMax) NextServer();
   return Step::kGood;
 }
@@ -194,6 +228,8 @@ Poller::Step Poller::TakeAnswer(const http::ClientResponse& response, const Delt
     case Installed::kNewer:
     case Installed::kSame:
       asks_for_all_ = false;
+      is_ahead_ = false;
+      has_lost_contact_.store(false);
       unfinished_ = 0;
       quiet_polls_ = 0;
       is_marked_stale_.store(answer->is_marked_stale);
@@ -208,7 +244,31 @@ Poller::Step Poller::TakeAnswer(const http::ClientResponse& response, const Delt
   return Step::kBad;
 }
 
+void Poller::Confirm() {
+  cell_.Confirm(clock_.Now());
+  is_ahead_ = false;
+  has_lost_contact_.store(false);
+}
+
+void Poller::LookForRollback(MetaIndex reported) {
+  const ClusterPtr before = cell_.Load();
+  const DeltaOffer offer = deltas_.Offer(before);
+  Ask ask;
+  ask.target = "/?index=0&consistent=true" + offer.parameter;
+  ask.max_response_bytes = kSnapshotBytesMax;
+  ask.accepts_gzip = true;
+  const auto response = router_.SendOnce(ask, server_, clock_.Now() + kRollbackPatience);
+  if (!response || !HasMetadata(*response)) return;
+  const auto answer = deltas_.Parse(*response, offer);
+  // A response that is older than the ping was replayed on the way, and proves nothing.
+  if (answer && answer->cluster->index() >= reported) {
+    cell_.CompareWithLeader(before, answer->cluster);
+  }
+}
+
 Poller::Step Poller::CheckServer() {
+  const Instant began = clock_.Now();
+  const MetaIndex cached = cell_.Load()->index();
   Ask ask;
   ask.target = "/ping";
   const auto response =
@@ -224,13 +284,31 @@ Poller::Step Poller::CheckServer() {
     Failed("the server belongs to no cluster");
     return Step::kBad;
   }
+  if (!is_ours_known && group != model::GroupId{}) {
+    const auto chosen =
+        ResolveClusterConflict(router_.contacts(), servers_.All(), began, Deadline::max());
+    if (chosen) server_ = chosen->servers[router_.RandomBelow(chosen->servers.size())];
+  }
+  const bool is_ours = is_ours_known && group == cluster->group_id();
+  const MetaIndex index = IndexOf(*response).value_or(cached);
+  is_ahead_ = is_ours && index < cached;
+  if (is_ahead_) has_lost_contact_.store(true);
+  if (is_ours && index <= cached) {
+    // A rollback may have begun if the server is behind, and may have ended if it is level.
+    const bool may_have_changed = cell_.CheckNoRollback() ? is_ahead_ : !is_ahead_;
+    if (may_have_changed && !KnowsNoLeader(*response)) LookForRollback(index);
+    if (const auto intact = cell_.CheckNoRollback(); !intact) {
+      Failed(intact.error().message);
+      return Step::kBad;
+    }
+  }
   // What was restored from disk may lack what was hidden from who saved it.
   asks_for_all_ = group != cluster->group_id() || !cell_.last_contact();
   is_behind_ = asks_for_all_ || IndexOf(*response) > cluster->index();
   if (asks_for_all_ || IndexOf(*response) != cluster->index()) return Step::kGood;
   const bool knows_no_leader = KnowsNoLeader(*response);
   is_marked_stale_.store(knows_no_leader);
-  if (!knows_no_leader) cell_.Confirm(clock_.Now());
+  if (!knows_no_leader) Confirm();
   return Step::kGood;
 }
 

@@ -44,6 +44,9 @@ class Poller {
   /// Of the last attempt; empty after a success. Thread-safe.
   [[nodiscard]] std::string last_error() const;
   [[nodiscard]] bool is_marked_stale() const { return is_marked_stale_.load(); }
+  /// Whether a poll has failed, or found a server behind the cache, and no server has confirmed the
+  /// cache since. Thread-safe.
+  [[nodiscard]] bool has_lost_contact() const { return has_lost_contact_.load(); }
   /// Notes what another request has learned. Thread-safe.
   void MarkStale(bool is_stale) { is_marked_stale_.store(is_stale); }
 
@@ -54,14 +57,23 @@ class Poller {
   /// One poll at `server_`, answered or not.
   [[nodiscard]] Step Poll();
   /// The time for a poll that the server may hold for ever, or whose response may be large.
-  [[nodiscard]] Duration LongPatience();
+  [[nodiscard]] Duration LongPatience(bool is_bounded);
   [[nodiscard]] Step TakeAnswer(const http::ClientResponse& response, const DeltaOffer& offer);
   /// The server has ended a bounded poll without a change.
   [[nodiscard]] Step TakeUnchanged(const http::ClientResponse& response);
   /// Is the server alive, of our group, and are we where it is? Asked of each new one, since a poll
   /// at one of another group may be held for long, and of one that has said nothing for long.
   [[nodiscard]] Step CheckServer();
-  void NextServer();
+  /// Sends `server_` a consistent read. Only the leader serves it, so a follower that lags is never
+  /// taken for a rollback. `reported` is the Index of its last ping.
+  void LookForRollback(MetaIndex reported);
+  /// Moves on to the next server that has responded since `since`.
+  void NextServer(Instant since = Instant::min());
+  /// The first of `in_turn` that responds, or else another address of our cluster that does.
+  [[nodiscard]] std::optional<std::string> FindResponding(const std::vector<std::string>& in_turn,
+                                                          Instant since);
+  /// A server with a leader is level with the cache.
+  void Confirm();
   void Failed(std::string error);
 
   const Clock& clock_;
@@ -71,6 +83,7 @@ class Poller {
   CloseSignal& closing_;
   DeltaSync& deltas_;
   std::atomic<bool> is_marked_stale_{false};
+  std::atomic<bool> has_lost_contact_{false};
 
   mutable std::mutex mutex_;
   std::string last_error_;  ///< Guarded by mutex_.
@@ -82,6 +95,7 @@ class Poller {
   bool asks_for_all_ = false;  ///< The server is of another group: index 0 tells its state at once.
   int failures_ = 0;           ///< In a row.
   bool is_behind_ = false;     ///< The server that was checked last has more.
+  bool is_ahead_ = false;      ///< It has less, and has sent nothing since.
   int unfinished_ = 0;         ///< Answers in a row that were not through in time.
   /// A bounded poll was overdue, and none has ended in time since: the servers may be older ones,
   /// or the response a large one.

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <string>
 #include <utility>
 
 namespace almanac::client {
@@ -90,12 +91,48 @@ Installed SnapshotCell::Install(ClusterPtr next, Instant now, bool is_successor)
       std::erase(left_groups_, next->group_id());
       left_groups_.push_back(current_->group_id());
       if (left_groups_.size() > kLeftGroupsMax) left_groups_.erase(left_groups_.begin());
-      resets_.fetch_add(1, std::memory_order_relaxed);
     }
+    if (rolled_back_to_.load() != 0) installed = Installed::kReset;
+    if (installed == Installed::kReset) resets_.fetch_add(1, std::memory_order_relaxed);
     former = PublishLocked(std::move(next));
   }
   changed_.NotifyAll();
   return installed;
+}
+
+void SnapshotCell::CompareWithLeader(const ClusterPtr& before, const ClusterPtr& leaders) {
+  if (leaders->group_id() != before->group_id() || leaders->index() > before->index()) return;
+  const bool is_same = leaders->public_digest() == before->public_digest();
+  {
+    const std::lock_guard lock(mutex_);
+    if (current_ != before) return;
+    if (leaders->index() < before->index()) {
+      rolled_back_to_.store(leaders->index().value());
+    } else if (is_same) {
+      rolled_back_to_.store(0);
+      return;
+    } else if (last_contact_) {  // Install() replaces a version from disk.
+      resets_.fetch_add(1, std::memory_order_relaxed);
+      (void)PublishLocked(leaders);
+    }
+  }
+  changed_.NotifyAll();
+}
+
+Expected<void> SnapshotCell::CheckNoRollback() const {
+  const std::uint64_t index = rolled_back_to_.load();
+  if (index == 0) return {};
+  return ClientError{ClientErrorCode::kInternal,
+                     "the cluster's metadata went back from index " +
+                         std::to_string(Load()->index().value()) + " to " + std::to_string(index) +
+                         ", as after a start from a copy of a meta directory; restart this client"};
+}
+
+void SnapshotCell::AcceptRollback(ClusterPtr older, Instant now) {
+  const std::lock_guard lock(mutex_);
+  last_contact_ = now;
+  resets_.fetch_add(1, std::memory_order_relaxed);
+  (void)PublishLocked(std::move(older));
 }
 
 void SnapshotCell::Restore(ClusterPtr saved, Instant now, std::vector<model::GroupId> left_groups) {
@@ -118,6 +155,7 @@ ClusterPtr SnapshotCell::PublishLocked(ClusterPtr next) {
   ClusterPtr former = std::exchange(current_, std::move(next));
   has_state_ = true;
   version_.fetch_add(1, std::memory_order_release);
+  rolled_back_to_.store(0);
   return former;
 }
 
@@ -140,7 +178,9 @@ ClusterPtr SnapshotCell::Await(const std::function<bool(const model::Cluster&)>&
     changed_.NotifyAll();
   });
   std::unique_lock lock(mutex_);
-  const auto has_ended = [&] { return is_closed_ || stop.stop_requested(); };
+  const auto has_ended = [&] {
+    return is_closed_ || stop.stop_requested() || rolled_back_to_.load() != 0;
+  };
   const bool is_there =
       changed_.WaitUntil(lock, deadline, [&] { return has_ended() || holds(*current_); });
   return is_there && !has_ended() ? current_ : nullptr;

@@ -16,6 +16,7 @@
 #include <stop_token>
 #include <vector>
 
+#include "almanac/error.h"
 #include "base/clock.h"
 #include "base/os/waiting.h"
 #include "model/cluster.h"
@@ -36,8 +37,9 @@ enum class Installed {
   kOtherGroup,  ///< Of no group, or of one that ours has not become: dropped.
 };
 
-/// Never goes back within a group (contracts 3). Thread-safe; a reader takes a lock only right
-/// after a change, and then for as long as a pointer takes to copy (contracts 28).
+/// Once the client is open, never goes back within a group (contracts 3). Thread-safe; a reader
+/// takes a lock only right after a change, and then for as long as a pointer takes to copy
+/// (contracts 28).
 class SnapshotCell {
  public:
   SnapshotCell();
@@ -45,6 +47,14 @@ class SnapshotCell {
   /// Offers what a server sent at `now`. Another group's, unless it is known as the successor of
   /// ours (Router::IsSuccessor), counts only once ours has been silent for a while.
   Installed Install(ClusterPtr next, Instant now, bool is_successor);
+  /// Compares the result of a consistent read with `before`, the version here when the read began.
+  /// A lower Index in the same group proves a rollback: the servers have lost changes. At the same
+  /// Index, other contents replace the version.
+  void CompareWithLeader(const ClusterPtr& before, const ClusterPtr& leaders);
+  /// Fails with the cause from a rollback on, until the servers reach this version's Index again.
+  [[nodiscard]] Expected<void> CheckNoRollback() const;
+  /// Takes `older` after a rollback, and counts a reset. Only before the client is open.
+  void AcceptRollback(ClusterPtr older, Instant now);
   /// What was saved earlier, with the left_groups() of that time. Only while nothing was installed.
   /// Its group gets the same while, from `now`, to be heard.
   void Restore(ClusterPtr saved, Instant now, std::vector<model::GroupId> left_groups = {});
@@ -62,7 +72,7 @@ class SnapshotCell {
   [[nodiscard]] std::optional<Instant> last_contact() const;
 
   /// Waits until `holds` is true of the current version; null at the deadline, when closed, and
-  /// after a stop request.
+  /// after a stop request or a rollback.
   [[nodiscard]] ClusterPtr Await(const std::function<bool(const model::Cluster&)>& holds,
                                  Deadline deadline, const std::stop_token& stop = {}) const;
   /// Waits for a version other than `seen`; false when closed.
@@ -80,6 +90,8 @@ class SnapshotCell {
   const std::uint64_t id_;  ///< Tells this cell from others, dead ones too, in caches of threads.
   std::atomic<std::uint64_t> version_{1};
   std::atomic<std::uint64_t> resets_{0};
+  /// The leader's Index after a rollback; 0: there is none. Written under mutex_.
+  std::atomic<std::uint64_t> rolled_back_to_{0};
 
   mutable std::mutex mutex_;
   mutable Condition changed_;

@@ -160,9 +160,19 @@ Expected<ClusterPtr> CommandRunner::AwaitVisible(const Applied& applied, std::ui
 
 Expected<ClusterPtr> CommandRunner::Run(const model::Command& command, Deadline deadline) {
   const std::uint64_t resets = cell_.resets();
+  const ClusterPtr before = cell_.Load();
   auto applied = Execute(command, deadline);
   if (!applied) return applied.error();
   if (PLANTED(OwnWriteNotAwaited)) return cell_.Load();
+  // Every command raises the Index, so the cache can have had this one only before a rollback.
+  if (applied->group != model::GroupId{} && applied->group == before->group_id() &&
+      applied->index <= before->index()) {
+    auto current = read_consistent_(deadline);
+    if (current) return current;
+    return ClientError{ClientErrorCode::kNotYetVisible,
+                       "the command was applied, but the local cache does not show it: " +
+                           current.error().message};
+  }
   return AwaitVisible(*applied, resets, deadline);
 }
 

@@ -8,6 +8,8 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
+#include <utility>
 
 #include "almanac/error.h"
 #include "base/clock.h"
@@ -23,10 +25,15 @@ namespace almanac::client {
 /// Thread-safe; callers wait in Run().
 class CommandRunner {
  public:
-  /// All outlive the runner.
+  /// All outlive the runner. `read_consistent` compares the cell with the leader's state.
   CommandRunner(const Clock& clock, Router& router, Session& session, SnapshotCell& cell,
-                DeltaSync& deltas)
-      : clock_(clock), router_(router), session_(session), cell_(cell), deltas_(deltas) {}
+                DeltaSync& deltas, std::function<Expected<ClusterPtr>(Deadline)> read_consistent)
+      : clock_(clock),
+        router_(router),
+        session_(session),
+        cell_(cell),
+        deltas_(deltas),
+        read_consistent_(std::move(read_consistent)) {}
 
   /// The version in which the command shows. kNotYetVisible: it was applied, but no such version
   /// came before the deadline.
@@ -48,6 +55,7 @@ class CommandRunner {
   Session& session_;
   SnapshotCell& cell_;
   DeltaSync& deltas_;
+  const std::function<Expected<ClusterPtr>(Deadline)> read_consistent_;
   std::atomic<bool> is_fetching_{false};
 };
 

@@ -389,7 +389,9 @@ FakeService::Override FullFor(int times) {
                 const http::ClientRequest& request) -> std::optional<http::ClientResponse> {
     if (!IsExecute(request) || server != FakeService::AddressOf(1)) return std::nullopt;
     if (left->fetch_sub(1) <= 0) return std::nullopt;
-    return RefusedBy("too many client sessions; try again later");
+    http::ClientResponse full = RefusedBy("too many client sessions; try again later");
+    full.headers.Set("Almanac-Group", request.headers.Get("Almanac-Group").value_or(""));
+    return full;
   };
 }
 

@@ -11,6 +11,7 @@
 #include "client/client_errors.h"
 #include "client/json_answers.h"
 #include "http/error_kind.h"
+#include "http/relay.h"
 #include "http/url.h"
 
 namespace almanac::client {
@@ -19,11 +20,16 @@ namespace {
 constexpr int kRedirectsMax = 10;
 constexpr std::chrono::milliseconds kPauseMin{20};
 constexpr std::chrono::milliseconds kPauseMax{1000};
+/// While the servers respond but have no leader, the pauses stay at 20 to 40 ms for this long. That
+/// covers an election that waits for its timeout.
+constexpr std::chrono::seconds kElectionSpan{3};
 constexpr std::chrono::milliseconds kAttemptMin{250};
 constexpr std::chrono::milliseconds kConnectMin{1500};
 /// 6 s: a first name server that is dead costs 5.
 constexpr int kConnectDoublingsMax = 2;
 constexpr Duration kPingPatience = std::chrono::seconds(1);
+/// A wait for background pings takes at most this share of the time that is left.
+constexpr int kProbeShare = 20;
 /// For a state, and for what the other members say of it.
 constexpr Duration kFollowPatience = std::chrono::seconds(4);
 
@@ -71,6 +77,7 @@ struct Router::Progress {
   bool is_full = false;      ///< The rest of the round would hear the same.
   bool has_group = false;    ///< Some server of this round named its group in its answer.
   bool is_answered = false;  ///< The last one asked is of ours, and sent nobody elsewhere.
+  bool has_ours = false;     ///< A server of our cluster responded in this round.
   bool has_looked = false;   ///< In this round, whether our cluster has become another group.
   /// Of servers that name none, which wait to be added, or are none of ours at all: the first one
   /// of this round, and how many they are.
@@ -79,10 +86,19 @@ struct Router::Progress {
   /// The first 401 or 403 of this round by any other server. One that is set up wrongly, or whose
   /// clock is, must not speak for all.
   std::optional<Answer> denial;
+  /// When an attempt last ended in silence. Other servers may be cut off too, so their earlier
+  /// responses no longer count.
+  Instant silence_at = Instant::min();
 };
 
-Result<http::ClientResponse> Router::SendOnce(const Ask& ask, const std::string& server,
-                                              Deadline deadline) {
+Router::Router(Parts parts)
+    : parts_(std::move(parts)),
+      contacts_(parts_.clock, [this](const std::string& server, http::Client::Done done) {
+        SendProbe(server, std::move(done));
+      }) {}
+
+http::ClientRequest Router::RequestFor(const Ask& ask, const std::string& server,
+                                       Deadline deadline) const {
   http::ClientRequest request;
   request.method = ask.method;
   request.url = parts_.scheme + "://" + server + ask.target;
@@ -104,9 +120,27 @@ Result<http::ClientResponse> Router::SendOnce(const Ask& ask, const std::string&
   request.changes_something = ask.changes_something;
   request.deadline = deadline;
   request.connect_timeout = ConnectPatience();
+  return request;
+}
+
+void Router::SendProbe(const std::string& server, http::Client::Done done) {
+  constexpr Duration kConnectMax = kConnectMin * (1 << kConnectDoublingsMax);
+  Ask ping;
+  ping.target = "/ping";
+  auto request = RequestFor(ping, server, parts_.clock.Now() + kConnectMax + kPingPatience);
+  request.connect_timeout = kConnectMax;
+  request.headers.Set("Almanac-Ping", "alive");  // A new server holds other pings for seconds.
+  parts_.transport.Send(std::move(request), std::move(done));
+}
+
+Result<http::ClientResponse> Router::SendOnce(const Ask& ask, const std::string& server,
+                                              Deadline deadline, AtFollower at_follower) {
+  http::ClientRequest request = RequestFor(ask, server, deadline);
+  if (at_follower == AtFollower::kRelay) request.headers.Set(http::kRelayHeader, "1");
   auto response = Await<http::ClientResponse>(
       [&](http::Client::Done done) { parts_.transport.Send(std::move(request), std::move(done)); },
       http::OutcomeBy(deadline), "HTTP request");
+  contacts_.Note(server, response);
   if (response) {
     CountReached(true);
     const model::GroupId group = GroupOf(*response);
@@ -139,6 +173,7 @@ Duration Router::PauseAfter(int round) {
 std::uint64_t Router::RandomBelow(std::uint64_t bound) { return parts_.random.Below(bound); }
 
 std::vector<std::string> Router::Order(const Ask& ask) {
+  if (!ask.servers.empty()) return ask.servers;
   std::vector<std::string> servers = parts_.servers.Members();
   if (!servers.empty()) {
     const auto start = static_cast<std::ptrdiff_t>(RandomBelow(servers.size()));
@@ -149,6 +184,38 @@ std::vector<std::string> Router::Order(const Ask& ask) {
   const auto leader = std::find(servers.begin(), servers.end(), parts_.servers.leader());
   if (leader != servers.end()) std::rotate(servers.begin(), leader, leader + 1);
   return servers;
+}
+
+std::optional<std::string> Router::ChooseNext(const Ask& ask,
+                                              const std::vector<std::string>& remaining,
+                                              const Progress& progress) {
+  if (remaining.empty()) return std::nullopt;
+  const model::GroupId ours = parts_.servers.OurGroup();
+  const Instant now = parts_.clock.Now();
+  const bool is_last_hope = remaining.size() == 1 && !progress.has_ours;
+  if (ours == model::GroupId{} || is_last_hope || now >= ask.deadline) return remaining.front();
+  const auto is_ours = [&](const Contact& contact) { return contact.group == ours; };
+  // The next round sees the results of the pings, so this one need not wait for them.
+  const bool repeats_soon = progress.has_ours && !progress.denial && !ask.rounds_max;
+  const std::vector<Contact> heard = contacts_.Find(
+      {remaining,
+       [&](const std::vector<Contact>& found) { return std::ranges::any_of(found, is_ours); },
+       progress.silence_at, repeats_soon ? now : now + (ask.deadline - now) / kProbeShare});
+  if (const auto next = std::ranges::find_if(heard, is_ours); next != heard.end()) {
+    return next->server;
+  }
+  if (!progress.has_ours) return remaining.front();
+  // A member that names another group may have been recovered.
+  return heard.empty() ? std::nullopt : std::optional(heard.front().server);
+}
+
+bool Router::NeedsRelay(const Ask& ask, const std::string& leader) {
+  if (!parts_.servers.KnowsGroup()) return false;  // The reference has no relay.
+  const Instant now = parts_.clock.Now();
+  const Deadline until =
+      contacts_.HasFailed(leader) ? now : now + (ask.deadline - now) / kProbeShare;
+  const auto has_any = [](const std::vector<Contact>& found) { return !found.empty(); };
+  return contacts_.Find({{leader}, has_any, Instant::min(), until}).empty();
 }
 
 bool Router::FollowRecovery(const std::string& server, const http::ClientResponse& refusal,
@@ -202,9 +269,25 @@ Expected<Answer> Router::FinalAnswer(const Ask& ask, Answer answer,
   return answer;
 }
 
+bool Router::NoteFailure(const Error& error, Instant began, Progress& progress) const {
+  const ErrorCode code = error.code;
+  // The last attempt is often cut short by the deadline: what was said before tells more.
+  if (code != ErrorCode::kTimeout || progress.last_error.empty())
+    progress.last_error = error.message;
+  const bool may_have_run = code == ErrorCode::kUnknownOutcome || code == ErrorCode::kExhausted ||
+                            code == ErrorCode::kClosed;
+  progress.may_have_run |= may_have_run && !PLANTED(LostAnswerMeansNotDone);
+  progress.has_heard |= code == ErrorCode::kUnavailable;
+  if (const Instant now = parts_.clock.Now(); now - began >= kAttemptMin) progress.silence_at = now;
+  return may_have_run;
+}
+
 /// Asks `server`, and whoever it redirects to. Nothing: the next one, please.
 std::optional<Expected<Answer>> Router::TryChain(const Ask& ask, std::string server,
                                                  Progress& progress) {
+  // After an attempt has timed out, a redirect would probably lead into the same silence.
+  AtFollower at_follower =
+      progress.silence_at == Instant::min() ? AtFollower::kRedirect : AtFollower::kRelay;
   for (int hop = 0; hop <= kRedirectsMax; ++hop) {
     if (parts_.closing.is_closed()) return GivingUp(ask, progress);
     const bool is_too_late = ask.repeatable_until && parts_.clock.WallNow() > *ask.repeatable_until;
@@ -214,17 +297,10 @@ std::optional<Expected<Answer>> Router::TryChain(const Ask& ask, std::string ser
     const Duration left = ask.deadline - now;
     const Duration share = std::max<Duration>(
         left / ask.attempt_share, unreached_.load() == 0 ? kAttemptMin : ConnectPatience());
-    auto response = SendOnce(ask, server, now + std::min(left, share));
+    auto response = SendOnce(ask, server, now + std::min(left, share), at_follower);
     if (!response) {
       parts_.servers.ForgetLeader(server);
-      const ErrorCode code = response.error().code;
-      // The last attempt is often cut short by the deadline: what was said before tells more.
-      if (code != ErrorCode::kTimeout || progress.last_error.empty())
-        progress.last_error = response.error().message;
-      const bool may_have_run = code == ErrorCode::kUnknownOutcome ||
-                                code == ErrorCode::kExhausted || code == ErrorCode::kClosed;
-      progress.may_have_run |= may_have_run && !PLANTED(LostAnswerMeansNotDone);
-      progress.has_heard |= code == ErrorCode::kUnavailable;
+      const bool may_have_run = NoteFailure(response.error(), now, progress);
       if (may_have_run && !ask.is_repeatable) return GivingUp(ask, progress);
       return std::nullopt;
     }
@@ -232,11 +308,16 @@ std::optional<Expected<Answer>> Router::TryChain(const Ask& ask, std::string ser
     const model::GroupId group = GroupOf(*response);
     progress.has_group |= group != model::GroupId{};
     progress.is_answered = group != model::GroupId{} && parts_.servers.MayBeOurGroup(group);
+    progress.has_ours |= progress.is_answered;
     if (FollowRecovery(server, *response, ask, progress)) continue;
     if (IsRedirect(response->status)) {
       progress.is_answered = false;
       const auto target = RedirectTarget(ask, *response, progress);
       if (!target || *target == server) return std::nullopt;
+      // A server that cannot relay redirects again, and then the leader is the only way.
+      const bool asks_relay = at_follower == AtFollower::kRedirect && NeedsRelay(ask, *target);
+      at_follower = asks_relay ? AtFollower::kRelay : AtFollower::kRedirect;
+      if (asks_relay) continue;
       server = *target;
       parts_.servers.SetLeader(server);
       continue;
@@ -313,49 +394,61 @@ bool Router::IsSuccessor(const std::string& server, const model::GroupId& group,
 /// judged by who takes it.
 bool Router::IsStranger(const Ask& ask, const std::string& server) {
   if (!ask.prefers_leader || !parts_.servers.KnowsGroup()) return false;
+  if (server == parts_.servers.leader()) return false;  // It served the last such request.
   if (parts_.clock.Now() >= ask.deadline) return true;
   const auto response = Ping(server, ask.deadline);
   return !response || !parts_.servers.IsOurGroup(GroupOf(*response));
 }
 
+std::optional<Expected<Answer>> Router::TryRound(const Ask& ask, Progress& progress) {
+  progress.is_full = false;
+  progress.has_group = false;
+  progress.has_ours = false;
+  progress.has_looked = false;
+  progress.refusal.reset();
+  progress.refusals = 0;
+  progress.denial.reset();
+  int asked = 0;
+  std::vector<std::string> remaining = Order(ask);
+  while (const auto server = ChooseNext(ask, remaining, progress)) {
+    std::erase(remaining, *server);
+    ++asked;
+    const bool is_member = parts_.servers.IsMember(*server);
+    if (!is_member && IsStranger(ask, *server)) continue;
+    progress.is_answered = false;
+    if (auto answer = TryChain(ask, *server, progress)) return answer;
+    if (progress.is_full) break;
+    if (!is_member || !progress.is_answered) continue;
+    // Others where no member answers: an address may be another cluster's by now.
+    std::erase_if(remaining, [&](const std::string& s) { return !parts_.servers.IsMember(s); });
+  }
+  if (progress.denial && !progress.is_full) {
+    return FinalAnswer(ask, std::move(*progress.denial), progress);
+  }
+  // Those of our group may only be away.
+  const bool is_agreed = progress.refusals == asked || !parts_.servers.KnowsGroup();
+  if (progress.refusal && !progress.has_group && is_agreed) {
+    return FinalAnswer(ask, std::move(*progress.refusal), progress);
+  }
+  return std::nullopt;
+}
+
 Expected<Answer> Router::Send(const Ask& ask) {
   Progress progress;
   if (parts_.servers.All().empty()) return GivingUp(ask, progress);
-  for (int round = 0; !ask.rounds_max || round < *ask.rounds_max; ++round) {
-    progress.is_full = false;
-    progress.has_group = false;
-    progress.has_looked = false;
-    progress.refusal.reset();
-    progress.refusals = 0;
-    progress.denial.reset();
-    int asked = 0;
-    bool has_member = false;
-    for (const std::string& server : Order(ask)) {
-      // Others where no member answers: an address may be another cluster's by now.
-      const bool is_member = parts_.servers.IsMember(server);
-      if (!is_member && has_member) continue;
-      ++asked;
-      if (!is_member && IsStranger(ask, server)) continue;
-      progress.is_answered = false;
-      if (auto answer = TryChain(ask, server, progress)) return std::move(*answer);
-      if (progress.is_full) break;
-      has_member = has_member || (is_member && progress.is_answered);
-    }
-    if (progress.denial && !progress.is_full) {
-      return FinalAnswer(ask, std::move(*progress.denial), progress);
-    }
-    // Those of our group may only be away.
-    const bool is_agreed = progress.refusals == asked || !parts_.servers.KnowsGroup();
-    if (progress.refusal && !progress.has_group && is_agreed) {
-      return FinalAnswer(ask, std::move(*progress.refusal), progress);
-    }
+  Instant election_end = Instant::max();
+  for (int round = 1, backoff = 0;; ++round, ++backoff) {
+    if (auto answer = TryRound(ask, progress)) return std::move(*answer);
     const Instant now = parts_.clock.Now();
-    if (now >= ask.deadline ||
-        !parts_.closing.PauseUntil(std::min(ask.deadline, now + PauseAfter(round)))) {
-      break;
+    if (ask.prefers_leader && progress.has_ours && !progress.is_full) {
+      election_end = std::min(election_end, now + kElectionSpan);
+      if (now < election_end) backoff = std::min(backoff, 1);
+    }
+    if (now >= ask.deadline || ask.rounds_max == round ||
+        !parts_.closing.PauseUntil(std::min(ask.deadline, now + PauseAfter(backoff)))) {
+      return GivingUp(ask, progress);
     }
   }
-  return GivingUp(ask, progress);
 }
 
 }  // namespace almanac::client

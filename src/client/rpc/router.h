@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Brings one request to a server that can answer it: every server in turn, redirects to members,
-// pauses between rounds, one deadline for all of it.
+// a relay if the leader is out of reach, pauses between rounds, one deadline for all of it.
 //
 // Layer: client.
 #pragma once
@@ -20,6 +20,7 @@
 #include "base/random.h"
 #include "client/close_signal.h"
 #include "client/rpc/authorization_header.h"
+#include "client/rpc/contacts.h"
 #include "client/rpc/server_list.h"
 #include "client/rpc/transport.h"
 
@@ -54,6 +55,8 @@ struct Ask {
   std::optional<WallTime> repeatable_until;
   /// Give up after this many rounds over all servers, even before the deadline.
   std::optional<int> rounds_max;
+  /// The servers to ask. Empty: all that are known.
+  std::vector<std::string> servers;
   /// What kFull means, for people.
   std::string full_text;
   /// Of statuses that aren't redirects. Empty: JudgeRead.
@@ -74,6 +77,9 @@ struct Answer {
   bool may_have_run_before = false;
 };
 
+/// What a follower does with a request that needs the leader.
+enum class AtFollower { kRedirect, kRelay };
+
 /// Thread-safe; callers wait in Send().
 class Router {
  public:
@@ -90,7 +96,7 @@ class Router {
     std::string origin = {};  ///< MetaClientOptions::origin.
   };
   /// The parts outlive the router.
-  explicit Router(Parts parts) : parts_(std::move(parts)) {}
+  explicit Router(Parts parts);
 
   /// kUnavailable, kTimeout and kClosed: certainly not carried out. kUnknownOutcome otherwise, for
   /// what changes something. kUnauthorized: a server of a group says so, and no other does better.
@@ -104,8 +110,11 @@ class Router {
                                  MetaIndex index, Deadline deadline);
 
   /// One request to one server, redirects not followed.
-  [[nodiscard]] Result<http::ClientResponse> SendOnce(const Ask& ask, const std::string& server,
-                                                      Deadline deadline);
+  [[nodiscard]] Result<http::ClientResponse> SendOnce(
+      const Ask& ask, const std::string& server, Deadline deadline,
+      AtFollower at_follower = AtFollower::kRedirect);
+
+  [[nodiscard]] Contacts& contacts() { return contacts_; }
 
   /// A random span up to which a failed round, the `round`th from 0, is followed by the next.
   [[nodiscard]] Duration PauseAfter(int round);
@@ -118,6 +127,19 @@ class Router {
 
  private:
   struct Progress;
+  [[nodiscard]] http::ClientRequest RequestFor(const Ask& ask, const std::string& server,
+                                               Deadline deadline) const;
+  void SendProbe(const std::string& server, http::Client::Done done);
+  /// Asks each server at most once. Nothing: another round may succeed.
+  [[nodiscard]] std::optional<Expected<Answer>> TryRound(const Ask& ask, Progress& progress);
+  /// The next of the round's remaining servers. Nothing: none of them is worth a wait.
+  [[nodiscard]] std::optional<std::string> ChooseNext(const Ask& ask,
+                                                      const std::vector<std::string>& remaining,
+                                                      const Progress& progress);
+  /// Whether `leader` does not respond to this client.
+  [[nodiscard]] bool NeedsRelay(const Ask& ask, const std::string& leader);
+  /// Records an attempt without a response. Returns whether it may have been carried out.
+  bool NoteFailure(const Error& error, Instant began, Progress& progress) const;
   [[nodiscard]] std::optional<Expected<Answer>> TryChain(const Ask& ask, std::string server,
                                                          Progress& progress);
   /// What the caller gets for an answer that no other server would better.
@@ -139,6 +161,7 @@ class Router {
   void CountReached(bool is_reached);
 
   const Parts parts_;
+  Contacts contacts_;
   /// How many more requests had no answer than had one, up to a few. Threads may miss each other's.
   std::atomic<int> unreached_{0};
 };

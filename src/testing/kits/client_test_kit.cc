@@ -109,6 +109,16 @@ void FakeService::ReplaceHistory(std::uint8_t group, std::uint64_t index) {
   Complete(std::move(woken));
 }
 
+void FakeService::EnableRelay() {
+  const std::lock_guard lock(mutex_);
+  has_relay_ = true;
+}
+
+void FakeService::StartFrom(std::shared_ptr<const model::Cluster> copy) {
+  const std::lock_guard lock(mutex_);
+  cluster_ = std::move(copy);
+}
+
 void FakeService::ForgetSessions() {
   const std::lock_guard lock(mutex_);
   model::PrivateState internal = cluster_->private_state();
@@ -219,9 +229,10 @@ std::optional<http::ClientResponse> FakeService::HandleLocked(const std::string&
   if (!is_foreign_ && meant && *meant != model::GroupIdText(cluster_->group_id())) {
     return PlainLocked(503, R"({"error":"not for this server"})");
   }
+  const bool is_relayed = has_relay_ && request.headers.Get("X-Almanac-Relay");
   const bool is_for_leader =
       path == "/execute" || target.find("consistent=true") != std::string::npos;
-  if (is_for_leader && server != leader_) {
+  if (is_for_leader && server != leader_ && !is_relayed) {
     http::ClientResponse redirect = PlainLocked(307, "");
     redirect.headers.Set("Location", "http://" + leader_ + target);
     return redirect;

@@ -77,6 +77,10 @@ class FakeService {
   void SetForeign(bool is_foreign);
   /// Another history, as `recover` or a new cluster makes it.
   void ReplaceHistory(std::uint8_t group, std::uint64_t index);
+  /// Followers relay on request. Without this they always redirect, as those of 0.8.0 do.
+  void EnableRelay();
+  /// Replaces the state with an earlier cluster(). Polls that are held notice nothing.
+  void StartFrom(std::shared_ptr<const model::Cluster> copy);
   /// Every session of a client is forgotten.
   void ForgetSessions();
 
@@ -121,6 +125,7 @@ class FakeService {
   std::map<std::string, std::string> aliases_;
   std::string leader_ = AddressOf(1);
   bool is_foreign_ = false;
+  bool has_relay_ = false;
   int executed_ = 0;
   std::uint64_t entries_ = 10;
   std::uint64_t next_ticket_ = 1;
