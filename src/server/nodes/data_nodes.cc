@@ -22,6 +22,8 @@ constexpr std::chrono::seconds kRemovalHeard{10};
 constexpr std::chrono::seconds kBetweenJoins{1};
 /// For what a leader had under way when it fell.
 constexpr std::chrono::seconds kOutcomePatience{10};
+/// For a new cluster to elect its first server and list it.
+constexpr std::chrono::seconds kBootstrapPatience{10};
 constexpr std::chrono::milliseconds kLook{20};
 /// Longer than an update takes whose node hangs.
 constexpr std::chrono::seconds kTurnPatience{60};
@@ -58,10 +60,24 @@ std::vector<std::string> DataNodes::MetaServers() const {
   return out;
 }
 
+Status DataNodes::AwaitMetaNode() const {
+  const auto is_listed = [&] {
+    return !env_.store.view()->cluster->public_state().meta_nodes->nodes.empty();
+  };
+  (void)PollUntil(env_.clock, env_.clock.Now() + kBootstrapPatience, kLook,
+                  [&] { return is_listed() || env_.member.is_stopping(); });
+  if (is_listed()) return {};
+  return Fail(ErrorCode::kPrecondition,
+              "the metadata lists no meta node, and a data node cannot run without one; run "
+              "influxd-ctl add-meta " +
+                  env_.member.options().http_address + ", and try again");
+}
+
 Result<AddedDataNode> DataNodes::Add(const std::string& address) {
   if (env_.member.LeaderAddress().raft.empty()) {
     return Fail(ErrorCode::kInvalid, "data node failed to contact valid meta server in list []");
   }
+  if (const Status listed = AwaitMetaNode(); !listed) return tl::unexpected(listed.error());
   const Deadline deadline = env_.clock.Now() + kRemovalHeard;
   for (;;) {
     const auto registered = FindByTcpAddress(address);
@@ -196,6 +212,7 @@ Result<model::Node> DataNodes::Update(const std::string& old_address,
   }
   const auto status = CheckUpdate(old_address, new_address);
   if (!status) return tl::unexpected(status.error());
+  if (const Status listed = AwaitMetaNode(); !listed) return tl::unexpected(listed.error());
   const auto node = FindByTcpAddress(old_address);
   if (!node) {
     return Fail(ErrorCode::kInvalid, "no data node with bind address " + old_address + " exists");

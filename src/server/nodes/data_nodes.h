@@ -74,6 +74,9 @@ class DataNodes {
   /// HTTP addresses of the meta nodes. Data nodes ask the first one only: the leader, or this
   /// server where none is known.
   [[nodiscard]] std::vector<std::string> MetaServers() const;
+  /// Waits until the metadata lists a meta node. A data node replaces its servers with that list,
+  /// and panics if it is empty, as it is during a bootstrap.
+  [[nodiscard]] Status AwaitMetaNode() const;
   void PurgeHandoffTo(NodeId gone);
   void AttachIfAddedMeanwhile(const std::string& address);
   [[nodiscard]] Status Unregister(const model::Node& node, const model::Origin& origin);

@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Data nodes join and leave a cluster."""
+import concurrent.futures
 import os
 import unittest
 
@@ -55,6 +56,37 @@ class Join(unittest.TestCase):
             cluster.must("add-data", leaves.tcp)
             self.assertGreater(listed(cluster)[leaves.tcp], former)
             cluster.wait_for_count("db", 8)
+
+    def test_add_data_waits_for_the_first_add_meta(self):
+        with scenario.Cluster(size=2) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+            first, second = (server.start() for server in cluster.nodes)
+            node = cluster.new_data().start()
+            # The first server already calls itself the leader while it waits for the second.
+            second.pause()
+            founding = pool.submit(pc.request, first.http, "POST", "/join?addr=" + second.http, timeout=60)
+            pc.wait_for("the bootstrap has begun", lambda: first.status()["leader"])
+            self.add_before_a_server_is_listed(cluster, pool, node, second.resume)
+            self.assertEqual(founding.result()[0], 200)
+
+    def test_add_data_waits_while_the_leader_is_not_listed(self):
+        with scenario.Cluster(size=1) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+            (server,) = cluster.form().nodes
+            node = cluster.new_data().start()
+            cluster.write_command("DeleteMetaNode", ID=cluster.metadata()["MetaNodes"][0]["ID"])
+            self.assertIn("run influxd-ctl add-meta", cluster.ctl("add-data", node.tcp).stderr)
+            self.add_before_a_server_is_listed(cluster, pool, node, lambda: cluster.add_meta(server))
+
+    def add_before_a_server_is_listed(self, cluster, pool, node, list_a_server):
+        adding = pool.submit(cluster.must, "add-data", node.tcp)
+        concurrent.futures.wait([adding], timeout=1)
+        told_early = node.meta_servers()
+        list_a_server()
+        adding.result()
+        self.assertFalse(told_early)
+        self.assertIn(cluster.nodes[0].http, node.saved_meta_servers())
+        cluster.create_database("db", copies=1)
+        node.write("db", scenario.data_node.points(8, scenario.START))
+        self.assertEqual(node.count("db"), 8)
 
 
 if __name__ == "__main__":
