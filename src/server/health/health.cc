@@ -87,7 +87,10 @@ HealthReason NoLeader(const HealthFacts& facts) {
             "port, compare their internal-shared-secret, raft-shared-secret and https settings, "
             "and search their logs for \"raft peer\""
           : "at least " + Count(voters / 2 + 1) + " of " + Count(voters) +
-                " voters must run and reach each other's Raft port; if a majority is lost "
+                " voters must run and reach each other's Raft port. If the cluster now runs on "
+                "other "
+                "servers, run influxd-ctl add-meta for this server there; only if a majority is "
+                "lost "
                 "permanently, run influxd-meta recover";
   return {Verdict::kFail, "no-leader", "no leader is known; " + DescribeVoters(facts), advice};
 }

@@ -60,17 +60,22 @@ Retirement::Retirement(const RetirementEnvironment& environment)
       leader_seen_(clock_.Now()),
       pause_(kPauseMin) {}
 
-Status Retirement::Retire() {
-  if (!member_.has_started()) return Fail(ErrorCode::kUnavailable, "this node is starting");
-  const NodeIdentity self = member_.identity();
-  if (self.state == NodeState::kNew) return {};
-  if (self.state == NodeState::kRemoved) return member_.Retire(WhoIs(self));
+Status Retirement::AwaitVerdict(const NodeIdentity& self) {
   const Deadline deadline = clock_.Now() + kConfirmTimeout;
   Status confirmed = Fail(ErrorCode::kExists, "still a member of the cluster");
   static_cast<void>(PollUntil(clock_, deadline, kAskAgainInterval, [&] {
     confirmed = Confirm(self, deadline);
     return IsVerdict(confirmed) || confirmed.error().code == ErrorCode::kClosed;
   }));
+  return confirmed;
+}
+
+Status Retirement::Retire() {
+  if (!member_.has_started()) return Fail(ErrorCode::kUnavailable, "this node is starting");
+  const NodeIdentity self = member_.identity();
+  if (self.state == NodeState::kNew) return {};
+  if (self.state == NodeState::kRemoved) return member_.Retire(WhoIs(self));
+  const Status confirmed = AwaitVerdict(self);
   if (confirmed) return member_.Retire(WhoIs(self));
   if (IsVerdict(confirmed)) return Fail(ErrorCode::kExists, confirmed.error().message);
   return Fail(ErrorCode::kExists, "still a member of the cluster; no leader confirmed a removal: " +
@@ -83,10 +88,19 @@ Status Retirement::Enlist(const EnlistRequest& request) {
   // An old request must not take a younger membership's place.
   const bool may_be_out = !enlisted && self.state == NodeState::kMember &&
                           self.group == request.group && self.raft_id < request.raft_id;
-  if (!may_be_out) return enlisted;
-  if (Retire()) return member_.Enlist(request);
-  if (member_.standing() != Standing::kSuperseded) return enlisted;
-  return Fail(ErrorCode::kPrecondition, std::string(kSupersededText));
+  if (!may_be_out || !member_.has_started()) return enlisted;
+  const Status confirmed = AwaitVerdict(self);
+  if (confirmed && member_.Retire(WhoIs(self))) return member_.Enlist(request);
+  if (member_.standing() == Standing::kSuperseded) {
+    return Fail(ErrorCode::kPrecondition, std::string(kSupersededText));
+  }
+  if (IsVerdict(confirmed) || member_.is_stopping()) return enlisted;
+  // A member that has only moved is still on the leader's list, and must keep its votes.
+  if (std::ranges::count(request.members, self.raft_id, &MemberAddress::id) > 0) return enlisted;
+  return Fail(ErrorCode::kPrecondition,
+              "this server was removed from the cluster, but keeps its old state, because none of "
+              "the members that it knew can confirm the removal; stop it, empty its meta "
+              "directory, start it, and add it again; do not run influxd-meta recover on it");
 }
 
 Status Retirement::Confirm(const NodeIdentity& self, Deadline deadline) {

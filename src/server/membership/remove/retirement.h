@@ -42,7 +42,8 @@ class Retirement {
 
   /// Becomes a learner as `request` says. A member of that group that was removed a moment ago, or
   /// taken out before it could vote, and has not heard of it, asks, and retires first: adding it
-  /// again takes one command.
+  /// again takes one command. If no member that it knows can confirm the removal, it keeps its
+  /// state, and the error names the remedy.
   [[nodiscard]] Status Enlist(const EnlistRequest& request);
 
   /// A peer refuses this node at the handshake. `as_removed`: because it was removed. Never blocks.
@@ -54,6 +55,8 @@ class Retirement {
 
  private:
   [[nodiscard]] Status Confirm(const NodeIdentity& self, Deadline deadline);
+  /// Repeats Confirm() until a leader responds, for a few seconds.
+  [[nodiscard]] Status AwaitVerdict(const NodeIdentity& self);
   [[nodiscard]] bool HasSign(Instant now);
   void RetireByItself();
 
