@@ -18,6 +18,15 @@ info:
     that permission cluster-wide. With authentication off every route is open, except that `add-remove-node-here` admits
     only callers on the same machine.
 
+    With the request header `X-Almanac-Relay: 1`, a follower does not respond with 307. It sends the request to the leader,
+    with the caller's credentials, and returns the leader's response with `X-Almanac-Relayed-To: host:port`. If that fails,
+    it responds with 503, and `Almanac-Error` is `unknown-outcome` if a change was sent, and otherwise `not-done`. A server
+    relays at most 128 requests at once, each for 2 minutes (25 hours for the routes that wait for a shard job) and with
+    a response of up to 256 MiB. Data nodes always get the redirect, as does every caller of version 0.8.0's servers.
+
+    A follower catches up with the leader before it lists users, roles or events. If it cannot, its response has the header
+    `Almanac-Stale: true`.
+
     Paths that are not here get a plain 404, methods other than GET and POST a plain 400, both before anything else.
 servers:
   - url: "{scheme}://{address}"

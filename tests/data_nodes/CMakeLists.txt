@@ -133,6 +133,7 @@ almanac_data_node_test(early_expiry_test 400 long)
 almanac_data_node_test(rebuild_mishaps_test 400 long)
 almanac_data_node_test(sick_machine_test 900 long)
 almanac_data_node_test(sick_server_test 600 long)
+almanac_data_node_test(tool_elections_test 1200 long)
 almanac_data_node_test(wrong_clock_test 400 long)
 
 # status/
