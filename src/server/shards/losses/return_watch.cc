@@ -180,21 +180,22 @@ void ReturnWatch::ProbeUnseenCopies(const CensusReport& report, const DataNodeRe
   Process& process = ProcessOf(node);
   const NodeId id = node.node.id;
   if (report.cluster->feature_level() < model::NoteCopies::kLevel || !process.has_shown_marker ||
-      process.unprobed == ShardId() || !node.is_listed() || !node.reading.value ||
-      !HasUnstoredWrites(*node.reading.value) ||
-      node.uploaded_at > env_.clock.Now() - kReturnRetryPause) {
+      !node.is_listed() || node.uploaded_at > env_.clock.Now() - kReturnRetryPause) {
     return;
   }
   // A write has created each copy that fails to open. With that baseline, it counts as missing.
   model::NoteCopies held;
-  for (const datanode::ShardPath& shard : FindUnseenCopies(report, id, process.unprobed)) {
+  std::set<ShardId> probed;
+  for (const datanode::ShardPath& shard :
+       FindUnseenCopies(report, node, process.last_shard, process.probed)) {
+    probed.insert(shard.id);
     const Status created = env_.calls.create_shard(node.node.tcp_address, shard);
     if (created) continue;
     if (created.error().code != ErrorCode::kInvalid) break;
     held.changes.push_back(
         {shard.id, id, StateOfCopy(report, *report.cluster, shard.id, id).reset_in, 1});
   }
-  if (held.changes.empty() || env_.store.Execute(held)) process.unprobed = {};
+  if (held.changes.empty() || env_.store.Execute(held)) process.probed.merge(probed);
 }
 
 Status ReturnWatch::RenewMarker(NodeId id) {

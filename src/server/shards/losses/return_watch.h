@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include <cstdint>
@@ -73,8 +74,10 @@ class ReturnWatch {
   struct Process {
     std::string address;
     datanode::Incarnation incarnation;
-    /// The newest shard when this server first saw the process; 0 once its copies were probed.
-    ShardId unprobed{};
+    /// The newest shard when this server first saw the process. Later ones cannot have failed to
+    /// open.
+    ShardId last_shard{};
+    std::set<ShardId> probed{};
     bool has_shown_marker = false;
     bool is_marked = false;  ///< A new marker was created since this process started.
     /// The epoch of the last attempt to mark the disk, so that a retry creates the same marker.
@@ -95,7 +98,7 @@ class ReturnWatch {
                                DiskFinding* found);
   /// Gets the statistics that the review of the copies needs, even if the periodic reads are off.
   void ReadStatistics();
-  /// See unseen_copies.h. It acts once for each process, and only after failed writes.
+  /// See unseen_copies.h. It probes a copy once for each process.
   void ProbeUnseenCopies(const CensusReport& report, const DataNodeReport& node);
   /// Returns whether it has recorded a change of the node's disk.
   [[nodiscard]] bool IdentifyAndMarkDisk(const DataNodeReport& node);

@@ -4,8 +4,12 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
+#include <string>
 
+#include "datanode/marker.h"
 #include "model/jobs/shard_jobs.h"
+#include "model/lookups.h"
 
 namespace almanac::server {
 namespace {
@@ -13,36 +17,92 @@ namespace {
 /// The empty write creates each copy that was never written.
 constexpr std::size_t kUnseenCopiesMax = 32;
 
-}  // namespace
-
+/// Whether writes have failed since the node's start, and some points have reached no copy. A
+/// client's errors can cause that too.
 bool HasUnstoredWrites(const datanode::NodeStatistics& statistics) {
   std::uint64_t stored = 0;
   for (const auto& [shard, counters] : statistics.shards) stored += counters.points;
   return statistics.write_errors > 0 && statistics.points_offered > stored;
 }
 
-std::vector<datanode::ShardPath> FindUnseenCopies(const CensusReport& report, NodeId node,
-                                                  ShardId last) {
+/// A request with a client's error reaches a copy, and fails at most once for each data node. The
+/// node does not count all the points that it drops, so only requests can be compared.
+bool HasMoreErrorsThanClientsCause(const datanode::NodeStatistics& statistics, std::size_t nodes) {
+  std::uint64_t requests = 0;
+  for (const auto& [shard, counters] : statistics.shards) {
+    if (!counters.is_internal) requests += counters.requests;
+  }
+  return statistics.write_errors > requests * nodes;
+}
+
+/// A sender queues a write that a copy has failed to take, but none with a client's error.
+std::set<ShardId> ShardsWithHandoff(const CensusReport& report) {
+  std::set<ShardId> shards;
+  for (const DataNodeReport& sender : report.nodes) {
+    if (!sender.reading.value) continue;
+    for (const auto& [queue, counters] : sender.reading.value->handoff.queues) {
+      shards.insert(queue.second);
+    }
+  }
+  return shards;
+}
+
+/// The databases in which a new copy may get another type of index than the node's other copies,
+/// after which every delete fails. A marker that this process has created shows the new type.
+std::set<std::string> DatabasesWithOtherIndex(const datanode::NodeStatistics& statistics) {
+  std::optional<bool> is_shared;
+  for (const auto& [shard, counters] : statistics.shards) {
+    if (datanode::IsMarker(shard) && counters.requests > 0) is_shared = counters.is_index_shared;
+  }
+  std::set<std::string> databases;
+  for (const auto& [shard, counters] : statistics.shards) {
+    if (is_shared != counters.is_index_shared) databases.insert(counters.database);
+  }
+  return databases;
+}
+
+/// The shards that the node's failed writes may have been meant for.
+std::set<ShardId> TargetsOfFailedWrites(const CensusReport& report,
+                                        const datanode::NodeStatistics& statistics) {
+  if (!HasUnstoredWrites(statistics)) return {};
+  std::set<ShardId> shards = ShardsWithHandoff(report);
+  // A node queues nothing for its own copy, and does not show which one has failed.
+  if (!HasMoreErrorsThanClientsCause(statistics, report.nodes.size())) return shards;
+  const std::set<std::string> spared = DatabasesWithOtherIndex(statistics);
+  ForEachKeptGroup(*report.cluster, [&](const model::Database& database, const auto&,
+                                        const model::ShardGroup& group) {
+    if (group.start_time > report.taken_at_wall.unix_nanos || spared.contains(database.name))
+      return;
+    for (const model::Shard& shard : group.shards) shards.insert(shard.id);
+  });
+  return shards;
+}
+
+}  // namespace
+
+std::vector<datanode::ShardPath> FindUnseenCopies(const CensusReport& report,
+                                                  const DataNodeReport& node, ShardId last,
+                                                  const std::set<ShardId>& probed) {
+  if (!node.reading.value || probed.size() >= kUnseenCopiesMax) return {};
   const model::Cluster& cluster = *report.cluster;
-  const auto busy = model::BusyShards(model::JobsOf(cluster));
   std::vector<datanode::ShardPath> found;
-  ForEachKeptGroup(
-      cluster, [&](const model::Database& database, const model::RetentionPolicy& policy,
-                   const model::ShardGroup& group) {
-        if (group.start_time > report.taken_at_wall.unix_nanos) return;
-        for (const model::Shard& shard : group.shards) {
-          const auto lists_it = [&](const DataNodeReport& any) {
-            return any.listing && any.listing->Find(shard.id) != nullptr;
-          };
-          if (shard.id <= last && shard.owners.Contains(node) && !busy.contains(shard.id) &&
-              model::ObservationsOf(cluster).notes.Find(shard.id) == nullptr &&
-              std::ranges::none_of(report.nodes, lists_it)) {
-            found.push_back({database.name, policy.name, shard.id});
-          }
-        }
-      });
+  for (const ShardId id : TargetsOfFailedWrites(report, *node.reading.value)) {
+    const auto lists_it = [id](const DataNodeReport& any) {
+      return any.listing && any.listing->Find(id) != nullptr;
+    };
+    const model::ShardView shard = model::FindShard(cluster, id);
+    if (id <= last && !probed.contains(id) && shard && IsKept(*shard.database, *shard.group) &&
+        shard.owners->Contains(node.node.id) &&
+        model::ObservationsOf(cluster).notes.Find(id) == nullptr &&
+        std::ranges::none_of(report.nodes, lists_it)) {
+      found.push_back({shard.database->name, shard.policy->name, id});
+    }
+  }
+  if (found.empty()) return found;
+  const auto busy = model::BusyShards(model::JobsOf(cluster));
+  std::erase_if(found, [&](const datanode::ShardPath& path) { return busy.contains(path.id); });
   std::ranges::sort(found, std::greater(), &datanode::ShardPath::id);
-  found.resize(std::min(found.size(), kUnseenCopiesMax));
+  found.resize(std::min(found.size(), kUnseenCopiesMax - probed.size()));
   return found;
 }
 

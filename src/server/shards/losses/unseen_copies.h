@@ -3,24 +3,25 @@
 //
 // Finds the copies that may have failed to open before any listing has shown them, as after a power
 // cut that follows a shard's first write. Such a copy has no baseline, and its node omits it like
-// one that was never written. Only an empty write tells the two apart.
+// one that was never written. Only an empty write tells the two apart. That write creates a copy
+// that was never written, so it needs evidence that writes fail to reach one.
 //
 // Layer: server/shards. Pure.
 #pragma once
 
+#include <set>
 #include <vector>
 
 #include "server/census/census_report.h"
 
 namespace almanac::server {
 
-/// Whether writes have failed since the node's start, and some points have reached no copy. A
-/// client's errors can cause that too.
-[[nodiscard]] bool HasUnstoredWrites(const datanode::NodeStatistics& statistics);
-
-/// The newest few shards of the node, up to `last`, whose groups have begun and that no owner has
-/// ever listed. It visits every shard group.
+/// The newest few shards of the node, up to `last`, that no owner has ever listed, and that failed
+/// writes may have been meant for. `probed` are left out, and count towards the limit. It visits
+/// every shard group only while most of the node's writes fail.
 [[nodiscard]] std::vector<datanode::ShardPath> FindUnseenCopies(const CensusReport& report,
-                                                                NodeId node, ShardId last);
+                                                                const DataNodeReport& node,
+                                                                ShardId last,
+                                                                const std::set<ShardId>& probed);
 
 }  // namespace almanac::server
