@@ -134,6 +134,43 @@ TEST(VerificationSchedule, TheBacklogShrinksAsItPredicts) {
   });
 }
 
+TEST(VerificationSchedule, AVerdictWithoutDigestsIsRenewedOnceAfterAllOtherWork) {
+  InWorld([](World& world) {
+    const auto count_digests = [&] {
+      std::size_t count = 0;
+      model::ObservationsOf(world.cluster())
+          .verdicts.ForEach(
+              [&](ShardId, const model::ShardVerdict& of) { count += of.copies.size(); });
+      return count;
+    };
+    for (int i = 0; i < 20; ++i) AddReplicated(world, {kA, kB}, 10);
+    world.Verify(false);
+    world.RunFor(minutes(15));
+    ASSERT_EQ(count_digests(), 40U);
+    model::RecordVerdicts old;
+    model::ObservationsOf(world.cluster())
+        .verdicts.ForEach([&](ShardId, const model::ShardVerdict& of) {
+          old.verdicts.emplace_back(of).copies.clear();
+        });
+    world.Commit(old);
+    const std::uint64_t before = world.comparisons;
+    world.comparison_time = seconds(30);
+    world.RunFor(minutes(3));
+    EXPECT_TRUE(IsAllVerified(world));
+    EXPECT_EQ(BacklogOf(world).shards, 0U);
+    EXPECT_EQ(BacklogOf(world).verified_percent(), 100U);
+    AddReplicated(world, {kA, kB}, 10);
+    world.RunFor(minutes(6));
+    EXPECT_EQ(TallyOf(world).verified, 21U) << "the new shard goes first";
+    EXPECT_LT(count_digests(), 30U);
+    world.RunFor(minutes(20));
+    world.ChangeLeader();
+    world.RunFor(minutes(10));
+    EXPECT_EQ(count_digests(), 42U);
+    EXPECT_EQ(world.comparisons - before, 42U) << "each shard once, in both directions";
+  });
+}
+
 TEST(VerificationSchedule, DroppedHandoffIsRememberedUntilItsShardIsCompared) {
   InWorld([](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB}, 1000);

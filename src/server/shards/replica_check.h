@@ -23,6 +23,7 @@ enum class CheckUrgency : std::uint8_t {
   kSuspect,   ///< Something suggests that a replica is incomplete.
   kPeriodic,  ///< It takes writes, and verify-interval has passed.
   kResting,   ///< It has changed, and its writes have ended.
+  kDigests,   ///< It is verified, but its verdict has no digests, so each backup compares it.
 };
 
 struct CheckedOwner {

@@ -97,9 +97,19 @@ bool HasSilentOwner(const model::Cluster& cluster, const CensusReport& report, S
   return shard && shard.is_live && !report.HashOfListings({id, shard.owners->list(), {}});
 }
 
-}  // namespace
+/// Release 0.7.0 records no digests, and neither does a comparison that has not waited for rest.
+bool MayGainDigests(const model::Cluster& cluster, const CensusReport& report,
+                    const model::Shard& shard, const model::ShardVerdict& verdict) {
+  return verdict.copies.empty() && verdict.is_clean() &&
+         cluster.feature_level() >= model::FeatureLevel::kDoubts &&
+         std::ranges::all_of(shard.owners.list(), [&](const model::ShardOwner& owner) {
+           return report.BytesOf(owner.node_id, shard.id) > datanode::kBytesWithoutAPointMax;
+         });
+}
 
-std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const CensusReport& report) {
+/// ChangedShards(), and with the urgency kDigests the unchanged ones that may gain digests.
+std::vector<ReplicaCheck> ShardsToCompare(const model::Cluster& cluster,
+                                          const CensusReport& report) {
   const auto& verdicts = model::ObservationsOf(cluster).verdicts;
   const auto busy = model::BusyShards(model::JobsOf(cluster));
   const auto queued = report.QueuedCopies();
@@ -114,12 +124,13 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
         continue;
       }
       // Skip a shard unchanged since its verdict, unless that comparison failed: it may work now.
-      if (verdict != nullptr && verdict->listings == *listings && verdict->problem.empty() &&
-          !MayHaveNewIndex(report, shard, *verdict)) {
-        continue;
-      }
+      const bool is_unchanged = verdict != nullptr && verdict->listings == *listings &&
+                                verdict->problem.empty() &&
+                                !MayHaveNewIndex(report, shard, *verdict);
+      if (is_unchanged && !MayGainDigests(cluster, report, shard, *verdict)) continue;
       ReplicaCheck check{
           {shard.id, database.name, policy.name, group.start_time, group.end_time}, {}, *listings};
+      if (is_unchanged) check.urgency = CheckUrgency::kDigests;
       for (const model::ShardOwner& owner : shard.owners) {
         const DataNodeReport* node = report.Find(owner.node_id);
         if (node == nullptr || std::ranges::count(check.owners, owner.node_id, &CheckedOwner::id)) {
@@ -151,6 +162,16 @@ std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const Cen
   };
   ForEachKeptGroup(cluster, visit);
   return changed;
+}
+
+bool IsOnlyForDigests(const ReplicaCheck& check) { return check.urgency == CheckUrgency::kDigests; }
+
+}  // namespace
+
+std::vector<ReplicaCheck> ChangedShards(const model::Cluster& cluster, const CensusReport& report) {
+  std::vector<ReplicaCheck> checks = ShardsToCompare(cluster, report);
+  std::erase_if(checks, IsOnlyForDigests);
+  return checks;
 }
 
 CheckSchedule::CheckSchedule(std::optional<Duration> interval)
@@ -189,7 +210,8 @@ std::optional<CheckUrgency> CheckSchedule::UrgencyOf(const ReplicaCheck& check, 
   if (watch.was_compared && since < (watch.has_failed ? wait : tick_)) return std::nullopt;
   const bool has_finding = verdict != nullptr && !verdict->is_clean();
   if (watch.is_suspect || (has_finding && since >= wait)) return CheckUrgency::kSuspect;
-  if (check.is_at_rest) return CheckUrgency::kResting;
+  if (check.is_at_rest) return IsOnlyForDigests(check) ? check.urgency : CheckUrgency::kResting;
+  if (IsOnlyForDigests(check)) return std::nullopt;
   return interval_ && since >= *interval_ ? std::optional(CheckUrgency::kPeriodic) : std::nullopt;
 }
 
@@ -197,23 +219,26 @@ DueChecks CheckSchedule::Due(const model::Cluster& cluster, const CensusReport& 
                              Instant statistics_at, Instant now, WallTime wall) {
   std::map<ShardId, Watch> kept;
   DueChecks due;
-  for (ReplicaCheck& check : ChangedShards(cluster, report)) {
+  for (ReplicaCheck& check : ShardsToCompare(cluster, report)) {
     const ShardId shard = check.shard.id;
+    const bool has_changed = !IsOnlyForDigests(check);
+    if (!has_changed && without_digests_.contains(shard)) continue;
     auto known = watches_.extract(shard);
     Watch& watch = kept[shard] = known ? std::move(known.mapped()) : Watch{.ended = now};
     if (std::exchange(watch.listings, check.listings) != check.listings) {
       watch.unchanged_since = check.listed_at;
     }
     const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard);
-    const LossSign sign = watch.loss.Observe(check, statistics_at, tick_);
+    const LossSign sign =
+        has_changed ? watch.loss.Observe(check, statistics_at, tick_) : LossSign::kNone;
     due.needs_statistics = due.needs_statistics || sign == LossSign::kNeedsStatistics;
     // ForgetVerdicts() removes a clean verdict from before the missed writes.
     const bool has_missed_writes =
         verdict == nullptr && std::ranges::any_of(check.owners, &CheckedOwner::has_missed_writes);
-    watch.is_suspect =
-        watch.is_suspect || sign == LossSign::kEvident || check.has_lost_log || has_missed_writes;
+    watch.is_suspect = watch.is_suspect || sign == LossSign::kEvident ||
+                       (has_changed && check.has_lost_log) || has_missed_writes;
     check.is_at_rest = IsAtRest(check, watch, wall);
-    ++(check.is_at_rest ? due.at_rest : due.busy);
+    if (has_changed) ++(check.is_at_rest ? due.at_rest : due.busy);
     auto urgency = UrgencyOf(check, watch, verdict, now);
     if (IsNewerThanListings(check, now, wall)) urgency.reset();
     if (urgency && IsHeldBack(check, verdict)) {
@@ -235,6 +260,7 @@ DueChecks CheckSchedule::Due(const model::Cluster& cluster, const CensusReport& 
            !HasSilentOwner(cluster, report, shard);
   });
   watches_.merge(kept);
+  std::erase_if(without_digests_, [&](ShardId id) { return !model::FindShard(cluster, id); });
   // The oldest verdict breaks ties, because a new leader finds all shards due at the same time.
   std::ranges::stable_sort(due.checks, {}, [](const ReplicaCheck& check) {
     return std::tuple(check.urgency, check.due_since, check.compared_at);
@@ -252,6 +278,11 @@ bool CheckSchedule::Conclude(const ReplicaCheck& check, const model::ShardVerdic
   watch.has_failed = verdict == nullptr;
   if (verdict == nullptr) return false;
   watch.loss.Accept(check);
+  if (check.is_at_rest && verdict->is_clean() && verdict->copies.empty()) {
+    without_digests_.insert(check.shard.id);
+  } else {
+    without_digests_.erase(check.shard.id);
+  }
   watch.is_unconfirmed = !verdict->is_clean() && !watch.is_unconfirmed;
   watch.is_suspect = watch.is_unconfirmed;
   return !watch.is_unconfirmed;

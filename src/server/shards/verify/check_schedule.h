@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/clock.h"
@@ -28,7 +29,8 @@ namespace almanac::server {
                                                       const CensusReport& report);
 
 struct DueChecks {
-  /// The most urgent first, and of those the one that has waited longest.
+  /// The most urgent first, and of those the one that has waited longest. Those with the urgency
+  /// kDigests are of unchanged shards, which the two counts leave out.
   std::vector<ReplicaCheck> checks;
   std::size_t at_rest = 0;  ///< Changed shards, due or not.
   std::size_t busy = 0;     ///< The other changed shards.
@@ -77,6 +79,8 @@ class CheckSchedule {
   std::optional<Duration> interval_;
   Duration tick_;
   std::map<ShardId, Watch> watches_;
+  /// The shards whose last comparison at rest was clean, but gave no digests. Another would not.
+  std::set<ShardId> without_digests_;
 };
 
 }  // namespace almanac::server

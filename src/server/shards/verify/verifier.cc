@@ -161,7 +161,6 @@ bool Verifier::Commit(const model::Command& command) {
 void Verifier::Dispatch(DueChecks due, const CensusReport& report) {
   // If the report predates the last verdicts, their shards count as verified only next round.
   VerificationBacklog backlog{
-      .shards = due.checks.size(),
       .at_rest = report.shards->verified + due.at_rest + CountUnchangedFindings(report),
       .verified_at_rest = report.shards->verified,
       .busy = due.busy};
@@ -171,8 +170,12 @@ void Verifier::Dispatch(DueChecks due, const CensusReport& report) {
   for (Lane& lane : lanes_) lane.backlog.clear();
   if (term_ != scheduled_term_) return;
   for (ReplicaCheck& check : due.checks) {
-    backlog.bytes += check.total();
-    backlog.longest_wait = std::max(backlog.longest_wait, now - check.due_since);
+    // A shard that only lacks digests counts as verified, so its wait must raise no alert.
+    if (check.urgency != CheckUrgency::kDigests) {
+      ++backlog.shards;
+      backlog.bytes += check.total();
+      backlog.longest_wait = std::max(backlog.longest_wait, now - check.due_since);
+    }
     if (in_work_.contains(check.shard.id) || deleting.contains(check.shard.database)) continue;
     lanes_.at(check.urgency == CheckUrgency::kSuspect ? 0 : 1).backlog.push_back(std::move(check));
   }
