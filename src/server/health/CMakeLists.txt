@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-almanac_library(server_health SOURCES advice_json.cc capacity_reason.cc causes.cc clock_reasons.cc
+almanac_library(server_health SOURCES advice_json.cc capacity_reason.cc causes.cc clock_reasons.cc outage.cc
   cluster_status.cc gather.cc health.cc losses.cc node_reasons.cc notes.cc observer.cc shard_map.cc shard_reasons.cc
   clock_reader.cc copy_notes.cc expiry_guard.cc host_clocks.cc process_events.cc server_watch.cc
   DEPS almanac_store almanac_server_failover almanac_server_announcements almanac_server_census almanac_server_leases almanac_server_membership almanac_server_placement Boost::json)

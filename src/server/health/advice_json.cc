@@ -65,6 +65,8 @@ boost::json::array NotesJson(const std::vector<HealthReason>& notes) {
                                       {"text", note.text},
                                       {"advice", note.advice},
                                       {"commands", boost::json::value_from(note.commands)}});
+    if (note.statements.empty()) continue;
+    out.back().as_object()["statements"] = boost::json::value_from(note.statements);
   }
   return out;
 }
@@ -78,6 +80,8 @@ boost::json::array CausesJson(const std::vector<Cause>& causes) {
     }
     boost::json::object one = AdviceJson(Name(cause.severity), cause.fault);
     one["effects"] = std::move(effects);
+    if (!cause.impact.empty()) one["impact"] = cause.impact;
+    if (!cause.errors.empty()) one["errors"] = boost::json::value_from(cause.errors);
     out.push_back(std::move(one));
   }
   return out;

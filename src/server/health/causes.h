@@ -6,6 +6,7 @@
 // Layer: server/health. Pure.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "server/census/census_report.h"
@@ -19,6 +20,8 @@ struct Cause {
   HealthReason fault;
   /// The reasons that the fault causes, the worst first. Only the fault's advice applies.
   std::vector<HealthReason> effects{};
+  std::string impact{};               ///< What it means for clients; may be empty.
+  std::vector<std::string> errors{};  ///< The raw errors that the fault's text leaves out.
 };
 
 /// Every reason is in exactly one cause. The worst cause comes first.

@@ -12,6 +12,7 @@
 
 #include "server/health/advice_json.h"
 #include "server/health/losses.h"
+#include "server/health/outage.h"
 
 namespace almanac::server {
 namespace {
@@ -94,6 +95,40 @@ TEST_F(Causes, TwoNodesThatAreDownAreOneCause) {
       {"verdict": "critical", "code": "shards-unavailable", "text": "text of shards-unavailable"},
       {"verdict": "warning", "code": "shards-under-replicated",
        "text": "text of shards-under-replicated"}]}])"));
+}
+
+TEST_F(Causes, AHostIsOneCauseOnlyIfNoneOfItsMembersResponds) {
+  const std::vector<ServerStatus> servers = {{"d1:8091", "d1:8089", false, true, false},
+                                             {"d2:8091", "d2:8089", true, true, true},
+                                             {"d3:8091", "d3:8089", false, true, false}};
+  const auto explain = [&] {
+    return ExplainOutage(GroupByCause(reasons_, census_), census_, servers);
+  };
+  Add("peer-down").server = "d1:8091";
+  reasons_.back().dangerous = {ServerRemoval("d1:8091", "d1:8089")};
+  Add("peer-down").server = "d3:8091";
+  Stop(1);
+  census_.nodes[0].problem = "timeout";
+  census_.nodes[0].last_contact = WallTime();
+  census_.taken_at_wall = WallTime{200'000'000'000};
+  const std::vector<Cause> causes = explain();
+  ASSERT_EQ(causes.size(), 2U);
+  EXPECT_EQ(causes[0].fault.text, "host d1 has not responded for 3 minutes");
+  EXPECT_THAT(causes[0].impact, HasSubstr("can still query every shard"));
+  EXPECT_THAT(causes[0].errors, ElementsAre("data node d1:8088: timeout"));
+  EXPECT_EQ(causes[0].effects.at(0).code, "peer-down");
+  EXPECT_EQ(causes[0].fault.dangerous.size(), 2U);
+  EXPECT_EQ(causes[1].fault.server, "d3:8091");
+
+  Stop(2);
+  census_.nodes[1].down_since = census_.taken_at - std::chrono::seconds(40);
+  tally_->fewest_replicas = 0;
+  EXPECT_EQ(explain().at(0).fault.text,
+            "host d1 and data node d2:8088 have not responded for at least 40 seconds");
+  EXPECT_THAT(explain().at(0).impact, HasSubstr("miss points"));
+
+  census_.nodes[8].node.tcp_address = "d1:9088";
+  EXPECT_EQ(explain().size(), 3U) << "another data node of that host responds";
 }
 
 TEST_F(Causes, NodesWhoseReplicasWereReplacedNeedNoHeal) {

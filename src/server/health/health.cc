@@ -36,6 +36,7 @@ HealthReason PeerDown(const HealthFacts& facts, RaftId id) {
       "start it, or check its Raft port; only if it is lost permanently, remove it"};
   const auto member = std::ranges::find(facts.members, id, &MemberFact::id);
   if (member != facts.members.end() && !member->raft_address.empty()) {
+    reason.server = member->http_address;
     reason.dangerous = {ServerRemoval(member->http_address, member->raft_address)};
     // The leader does not know for how long a member has been down.
     reason.dangerous.back().is_premature = true;

@@ -97,6 +97,8 @@ struct HealthReason {
   /// The data nodes whose fault this reason reports or results from. Reasons are grouped by them.
   std::vector<NodeId> nodes{};
   std::vector<DangerousCommand> dangerous{};  ///< None of these is in `commands`.
+  std::string server{};  ///< The HTTP address of the server that it reports as down, if any.
+  std::vector<std::string> statements{};  ///< InfluxQL that a note's advice refers to.
 
   /// `commands`, and then the dangerous ones.
   [[nodiscard]] std::vector<std::string> AllCommands() const;

@@ -153,29 +153,43 @@ void AddSilentGateways(const CensusReport& census, std::vector<HealthReason>* ou
                       "meta-internal-shared-secret, and the network to the meta servers"});
 }
 
+std::string QuoteForInfluxQl(const std::string& name) {
+  std::string quoted = "\"";
+  for (const char byte : name) {
+    if (byte == '"' || byte == '\\' || byte == '\n') quoted += '\\';
+    quoted += byte == '\n' ? 'n' : byte;
+  }
+  return quoted + '"';
+}
+
 /// A single node whose policies ask for one replica is taken to be intended.
 void AddSingleReplicas(const model::Cluster& cluster, std::vector<HealthReason>* out) {
   const std::size_t nodes = cluster.public_state().data_nodes->nodes.size();
   if (nodes == 0) return;
   std::vector<std::string> names;
+  std::vector<std::string> statements;
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
     if (database.name == kMonitorDatabaseName || model::IsBarrierDatabase(database.name)) return;
     database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
-      if ((policy.replica_n > 1) != (nodes > 1)) names.push_back(database.name + "." + policy.name);
+      if ((policy.replica_n > 1) == (nodes > 1)) return;
+      names.push_back(database.name + "." + policy.name);
+      if (nodes == 1 || names.size() > kNamesInNoteMax) return;
+      statements.push_back("ALTER RETENTION POLICY " + QuoteForInfluxQl(policy.name) + " ON " +
+                           QuoteForInfluxQl(database.name) + " REPLICATION 2");
     });
   });
   if (names.empty()) return;
   const std::string list = AbridgeList(names, kNamesInNoteMax);
-  const std::string step = nodes == 1
-                               ? "add a data node"
-                               : "run ALTER RETENTION POLICY <policy> ON <database> REPLICATION 2";
+  const std::string step =
+      nodes == 1 ? "add a data node" : "run ALTER RETENTION POLICY on any data node";
   out->push_back(
       {.code = "single-replica",
        .text = (names.size() == 1 ? "policy " + list + " has" : "policies " + list + " have") +
                " one replica, so a lost disk loses points",
        .advice = "to add a replica, " + step +
                  ", and then run influxd-ctl heal; see "
-                 "docs/routine_tasks.md#change-the-replication-factor"});
+                 "docs/routine_tasks.md#change-the-replication-factor",
+       .statements = std::move(statements)});
 }
 
 void AddBackupDoubts(const model::Cluster& cluster, std::vector<HealthReason>* out) {

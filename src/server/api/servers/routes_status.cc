@@ -18,6 +18,7 @@
 #include "server/census/census.h"
 #include "server/fitness/judge.h"
 #include "server/health/advice_json.h"
+#include "server/health/outage.h"
 #include "server/health/shard_reasons.h"
 #include "server/placement/capacity.h"
 #include "server/shards/job_advance.h"
@@ -165,7 +166,8 @@ void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
   boost::json::object out{
       {"verdict", std::string(Name(status.verdict))},
       {"reasons", StatusReasonsJson(status.reasons)},
-      {"causes", CausesJson(GroupByCause(status.reasons, *facts.health.census))},
+      {"causes", CausesJson(ExplainOutage(GroupByCause(status.reasons, *facts.health.census),
+                                          *facts.health.census, status.servers))},
       {"notes", NotesJson(status.notes)},
       {"reported_by", facts.health.self_http},
       {"servers", StatusServersJson(facts, status)},

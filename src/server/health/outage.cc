@@ -1,0 +1,123 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/health/outage.h"
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "base/text/ages.h"
+#include "base/text/lists.h"
+
+namespace almanac::server {
+namespace {
+
+constexpr std::size_t kOutageNamesMax = 5;
+
+using DownNodes = std::vector<const DataNodeReport*>;
+
+std::string HostPartOf(const std::string& address) { return address.substr(0, address.rfind(':')); }
+
+std::set<std::string> FindDownHosts(const DownNodes& down, const CensusReport& census,
+                                    const std::vector<ServerStatus>& servers) {
+  std::set<std::string> hosts;
+  for (const DataNodeReport* node : down) {
+    const std::string host = HostPartOf(node->node.tcp_address);
+    const auto is_there = [&](const ServerStatus& at) {
+      return HostPartOf(at.http_address) == host;
+    };
+    if (std::ranges::any_of(servers, is_there)) hosts.insert(host);
+  }
+  for (const ServerStatus& server : servers) {
+    if (server.is_up) hosts.erase(HostPartOf(server.http_address));
+  }
+  for (const DataNodeReport& node : census.nodes) {
+    if (node.state != DataNodeState::kDown || node.is_refused) {
+      hosts.erase(HostPartOf(node.node.tcp_address));
+    }
+  }
+  return hosts;
+}
+
+/// The shortest silence. It may have begun before this server started.
+std::string SilenceText(const DownNodes& down, const CensusReport& census) {
+  Duration shortest = Duration::max();
+  for (const DataNodeReport* node : down) {
+    const std::int64_t now = census.taken_at_wall.unix_nanos;
+    const Duration unheard(now - node->last_contact.value_or(census.taken_at_wall).unix_nanos);
+    const Duration seen_down = census.taken_at - node->down_since.value_or(census.taken_at);
+    shortest = std::min(shortest, std::max(unheard, seen_down));
+  }
+  const auto whole_seconds = std::max<std::int64_t>(shortest / std::chrono::seconds(1), 1);
+  const bool is_exact = down.size() == 1 && down.front()->last_contact.has_value();
+  return (is_exact ? "" : "at least ") + FormatAge(static_cast<std::uint64_t>(whole_seconds));
+}
+
+std::string OutageText(const DownNodes& down, const std::set<std::string>& hosts,
+                       const CensusReport& census) {
+  std::vector<std::string> others;
+  for (const DataNodeReport* node : down) {
+    const std::string& address = node->node.tcp_address;
+    if (!hosts.contains(HostPartOf(address))) others.push_back(address);
+  }
+  std::vector<std::string> subjects;
+  if (!hosts.empty()) subjects.push_back(NameList("host", hosts, kOutageNamesMax));
+  if (!others.empty()) subjects.push_back(NameList("data node", others, kOutageNamesMax));
+  return FormatList(subjects, " and ") + (hosts.size() + others.size() == 1 ? " has" : " have") +
+         " not responded for " + SilenceText(down, census);
+}
+
+const char* ImpactOnClients(const CensusReport& census) {
+  const auto is_down = [](const DataNodeReport& node) {
+    return node.state == DataNodeState::kDown;
+  };
+  if (std::ranges::all_of(census.nodes, is_down)) return "no data node is left to serve clients";
+  if (census.shards->fewest_replicas == 0U) {
+    return "some shards have no complete replica left, so queries can fail or miss points, and "
+           "writes to those shards can fail";
+  }
+  return "clients of the other data nodes can still query every shard, and write with consistency "
+         "one or any; a request that was under way can hang or fail";
+}
+
+}  // namespace
+
+std::vector<Cause> ExplainOutage(std::vector<Cause> causes, const CensusReport& census,
+                                 const std::vector<ServerStatus>& servers) {
+  const auto outage = std::ranges::find_if(
+      causes, [](const Cause& cause) { return cause.fault.code == "data-node-down"; });
+  if (outage == causes.end()) return causes;
+  HealthReason& fault = outage->fault;
+  DownNodes down;
+  for (const DataNodeReport& node : census.nodes) {
+    if (std::ranges::count(fault.nodes, node.node.id) == 0) continue;
+    down.push_back(&node);
+    if (down.size() > kOutageNamesMax) continue;
+    outage->errors.push_back("data node " + node.node.tcp_address + ": " + node.problem);
+  }
+  if (down.empty()) return causes;
+  const std::set<std::string> hosts = FindDownHosts(down, census, servers);
+  fault.text = OutageText(down, hosts, census);
+  // Without a leader, this server's metadata may be old, and no shard group can be created.
+  if (std::ranges::any_of(servers, &ServerStatus::is_leader))
+    outage->impact = ImpactOnClients(census);
+  if (hosts.empty()) return causes;
+  fault.advice =
+      "check the power and the network of " + NameList("host", hosts, kOutageNamesMax) +
+      ", and start the services that are down; only if a host is lost permanently, restore its "
+      "replicas and remove its data node and its server";
+  const auto is_on_down_host = [&](const Cause& cause) {
+    return !cause.fault.server.empty() && hosts.contains(HostPartOf(cause.fault.server));
+  };
+  for (const Cause& cause : causes) {
+    if (!is_on_down_host(cause)) continue;
+    outage->effects.emplace_back(cause.fault).text = "meta server " + cause.fault.text;
+    std::ranges::copy(cause.fault.dangerous, std::back_inserter(fault.dangerous));
+  }
+  std::erase_if(causes, is_on_down_host);
+  return causes;
+}
+
+}  // namespace almanac::server

@@ -1,0 +1,23 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// States an outage in an operator's terms: which hosts or nodes do not respond, for how long, and
+// what that means for clients.
+//
+// Layer: server/health. Pure.
+#pragma once
+
+#include <vector>
+
+#include "server/health/causes.h"
+
+namespace almanac::server {
+
+/// Rewords the cause `data-node-down`, if there is one. A host is down if the addresses of a data
+/// node and of a server name it, and none of its members responds. The causes of its servers then
+/// become effects.
+[[nodiscard]] std::vector<Cause> ExplainOutage(std::vector<Cause> causes,
+                                               const CensusReport& census,
+                                               const std::vector<ServerStatus>& servers);
+
+}  // namespace almanac::server
