@@ -21,6 +21,7 @@
 #include "base/os/posix_file_system.h"
 #include "ctl/output/live_line.h"
 #include "ctl/output/terminal_text.h"
+#include "ctl/output/wrapped_text.h"
 #include "ctl/prompt_input.h"
 #include "ctl/run.h"
 #include "http/client/environment.h"
@@ -72,14 +73,19 @@ bool CanRedraw() {
   return ::isatty(STDERR_FILENO) != 0 && !type.empty() && type != "dumb";
 }
 
+/// 0 unless it is a terminal with a known width.
+std::size_t ColumnsOf(int descriptor) {
+  winsize size{};
+  return ::ioctl(descriptor, TIOCGWINSZ, &size) == 0 ? size.ws_col : 0U;
+}
+
 /// 0 for a background job, which must not draw over the shell's prompt.
 std::size_t TerminalColumns() {
   constexpr std::size_t kUsualColumns = 80;
   const pid_t foreground = ::tcgetpgrp(STDERR_FILENO);
   if (foreground > 0 && foreground != ::getpgrp()) return 0;
-  winsize size{};
-  const bool is_known = ::ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0;
-  return is_known ? size.ws_col : kUsualColumns;
+  const std::size_t columns = ColumnsOf(STDERR_FILENO);
+  return columns > 0 ? columns : kUsualColumns;
 }
 
 /// While it lives, a signal that ends the program erases the line first.
@@ -126,6 +132,8 @@ int main(int argc, char** argv) {
   const bool is_out_terminal = ::isatty(STDOUT_FILENO) != 0;
   almanac::ctl::TerminalText out(std::cout, is_out_terminal, live_line);
   almanac::ctl::TerminalText err(std::cerr, /*by_line=*/false, live_line);
+  almanac::ctl::SetTerminalWidth(out, ColumnsOf(STDOUT_FILENO));
+  almanac::ctl::SetTerminalWidth(err, ColumnsOf(STDERR_FILENO));
   err << std::unitbuf;
   err.tie(&out);
   const almanac::SystemClock clock;

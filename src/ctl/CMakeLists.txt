@@ -21,7 +21,7 @@ almanac_library(ctl
           backup/comparison.cc backup/metadata.cc backup/options.cc backup/report.cc backup/run.cc
           backup/disturbed_shards.cc backup/location.cc backup/statistics_access.cc
           commands/maintenance.cc commands/placement.cc
-          usage/measurements.cc usage/usage_command.cc usage/usage_text.cc
+          usage/measurements.cc usage/usage_command.cc usage/usage_text.cc output/wrapped_text.cc
   DEPS almanac_backup almanac_datanode almanac_credentials almanac_http_client almanac_http_identify
   PRIVATE_DEPS almanac almanac_http_json almanac_model almanac_server_config almanac_wire Boost::json)
 almanac_test(ctl_test PROGRAM tool_tests

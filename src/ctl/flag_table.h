@@ -79,20 +79,4 @@ template <typename Values>
   return parser;
 }
 
-/// A line of two columns, as every list of the help has them.
-inline void PrintHelpLine(std::string left, std::string_view right, std::ostream& out) {
-  constexpr std::size_t kColumn = 44;
-  left.resize(std::max(left.size() + 2, kColumn), ' ');
-  out << "    " << left << right << "\n";
-}
-
-template <typename Values>
-void PrintFlags(const FlagTable<Values>& table, std::ostream& out) {
-  for (const FlagSpec<Values>& flag : table) {
-    std::string left = "-" + std::string(flag.name);
-    if (!flag.value.empty()) left += " <" + std::string(flag.value) + ">";
-    PrintHelpLine(std::move(left), flag.help, out);
-  }
-}
-
 }  // namespace almanac::ctl

@@ -3,19 +3,49 @@
 #include "ctl/command_line/help.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 
 #include "base/check.h"
+#include "ctl/output/wrapped_text.h"
 
 namespace almanac::ctl {
 namespace {
 
-constexpr std::string_view kRepairChoices =
-    "Which repair do I need?\n"
-    "  Use heal when a shard has too few replicas, or status reports one that lacks points.\n"
-    "  Use entropy repair to merge the replicas of a shard now, whatever status reports.\n"
-    "  Use rebalance after you add a data node or change a replication factor.\n"
-    "  Use strays when a data node holds copies of shards that it does not own.\n";
+constexpr auto kRepairChoices = std::to_array<std::string_view>(
+    {"  Use heal when a shard has too few replicas, or status reports one that lacks points.",
+     "  Use entropy repair to merge the replicas of a shard now, whatever status reports.",
+     "  Use rebalance after you add a data node or change a replication factor.",
+     "  Use strays when a data node holds copies of shards that it does not own."});
+
+/// Where the descriptions begin, and where they begin on a terminal below kWideHelpWidth.
+constexpr std::size_t kHelpColumn = 48;
+constexpr std::size_t kNarrowHelpColumn = 28;
+constexpr std::size_t kWideHelpWidth = 120;
+
+/// On a terminal, a term that is too long for its column gets a line of its own.
+void PrintHelpLine(const std::string& term, std::string_view description, std::ostream& out) {
+  const std::size_t width = TerminalWidth(out);
+  const std::size_t column =
+      width == 0 || width >= kWideHelpWidth ? kHelpColumn : kNarrowHelpColumn;
+  std::string line = "    " + term;
+  if (width != 0 && line.size() + 2 > column) {
+    PrintFitted(line, out, 8);
+    line.clear();
+  }
+  line.resize(std::max(line.size() + 2, column), ' ');
+  PrintFitted(line.append(description), out, column);
+}
+
+template <typename Values>
+void PrintFlags(const FlagTable<Values>& table, std::ostream& out) {
+  out << "\nThe flags are:\n\n";
+  for (const FlagSpec<Values>& flag : table) {
+    std::string term = "-" + std::string(flag.name);
+    if (!flag.value.empty()) term += " <" + std::string(flag.value) + ">";
+    PrintHelpLine(term, flag.help, out);
+  }
+}
 
 }  // namespace
 
@@ -58,20 +88,26 @@ void PrintUsage(const Environment& environment) {
     }
   }
   PrintHelpLine("help [command]", "print this help, or the help for one command", out);
-  out << "\n" << kRepairChoices << "\nThe flags are:\n\n";
+  out << "\nWhich repair do I need?\n";
+  for (const std::string_view choice : kRepairChoices) PrintFitted(choice, out, 4);
   PrintFlags(GlobalFlagTable(), out);
-  out << "\nEach flag has a variable, such as INFLUXD_CTL_BIND_TLS for -bind-tls; \"config\" shows "
-         "the settings.\nMost commands also take -o json; \"help <command>\" lists the flags of a "
-         "command.\n";
+  out << "\n";
+  PrintFitted(
+      "Each flag has a variable, such as INFLUXD_CTL_BIND_TLS for -bind-tls; \"config\" shows the "
+      "settings.",
+      out, 0);
+  PrintFitted("Most commands also take -o json; \"help <command>\" lists the flags of a command.",
+              out, 0);
 }
 
 void PrintCommandUsage(const Command& command, const Environment& environment, std::ostream& out) {
-  out << "Usage: " << environment.program << " " << command.name
-      << (command.flags.empty() ? "" : " [flags]") << (command.arguments.empty() ? "" : " ")
-      << command.arguments << "\n\n  " << command.summary << "\n";
-  if (command.flags.empty()) return;
-  out << "\nThe flags are:\n\n";
-  PrintFlags(command.flags, out);
+  PrintFitted("Usage: " + environment.program + " " + std::string(command.name) +
+                  (command.flags.empty() ? "" : " [flags]") +
+                  (command.arguments.empty() ? "" : " ") + std::string(command.arguments),
+              out, 4);
+  out << "\n";
+  PrintFitted("  " + std::string(command.summary), out);
+  if (!command.flags.empty()) PrintFlags(command.flags, out);
 }
 
 }  // namespace almanac::ctl

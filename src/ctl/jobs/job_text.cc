@@ -19,7 +19,6 @@ using http::JsonNumber;
 using http::JsonObjects;
 using http::JsonText;
 
-constexpr std::size_t kLineWidth = 100;
 /// Longer estimates are shown as this.
 constexpr std::uint64_t kSecondsLeftMax = std::uint64_t{1000} * 3600;
 
@@ -145,16 +144,21 @@ std::string JobRateText(const boost::json::object& job) {
                                                   : ", " + SizeText(job, "bytes-per-second") + "/s";
 }
 
+std::string SecondsLeftText(std::uint64_t left) {
+  return FormatGoDuration(
+      std::chrono::seconds(static_cast<std::int64_t>(std::min(left, kSecondsLeftMax))));
+}
+
 /// The estimate from the finished tasks includes the waits, but comes late and can overlook a large
 /// shard. So the time for the transfers is shown if it is longer.
 std::string TimeLeftText(const boost::json::object& job) {
+  if (const std::string wait = KnownWaitText(job); !wait.empty()) return ", " + wait;
   const std::uint64_t whole = JsonNumber(job, "seconds-left");
   const std::uint64_t transfers = JsonNumber(job, "transfer-seconds-left");
-  std::uint64_t left = std::min(std::max(whole, transfers), kSecondsLeftMax);
+  std::uint64_t left = std::max(whole, transfers);
   if (left == 0) return "";
   if (left > 120) left -= left % 60;
-  return ", about " + FormatGoDuration(std::chrono::seconds(static_cast<std::int64_t>(left))) +
-         (transfers > whole ? " left for transfers" : " left");
+  return ", about " + SecondsLeftText(left) + (transfers > whole ? " left for transfers" : " left");
 }
 
 std::string ShardsCell(const boost::json::object& job) {
@@ -173,18 +177,12 @@ std::string JobBytesText(const boost::json::object& job, bool has_ended) {
 
 }  // namespace
 
-void PrintWrapped(std::string_view text, std::ostream& out, std::size_t indent) {
-  const std::string printable = PrintableText(text);
-  std::string_view rest = printable;
-  for (std::size_t margin = indent; !rest.empty(); margin = indent + 2) {
-    std::size_t end = rest.size();
-    if (margin + end > kLineWidth) {
-      end = rest.rfind(' ', kLineWidth - margin);
-      if (end == std::string_view::npos) end = std::min(rest.find(' '), rest.size());
-    }
-    out << std::string(margin, ' ') << rest.substr(0, end) << "\n";
-    rest.remove_prefix(std::min(rest.find_first_not_of(' ', end), rest.size()));
-  }
+std::string KnownWaitText(const boost::json::object& job) {
+  const boost::json::object* wait = http::FindJsonObject(job, "wait");
+  if (wait == nullptr) return "";
+  const char* what = JsonText(*wait, "cause") == "grace" ? "move-grace" : "a safe deletion";
+  return std::string("waiting for ") + what + ", " +
+         SecondsLeftText(JsonNumber(*wait, "seconds-left")) + " left";
 }
 
 void PrintJobPlan(const boost::json::object& plan, std::ostream& out) {
@@ -215,12 +213,13 @@ Progress ProgressOfJob(const boost::json::object& job) {
   const std::uint64_t percent = JobPercent(job);
   const std::uint64_t failed = JsonNumber(job, "shards-failed");
   const std::string rate = JobRateText(job);
-  return {percent, ProgressText(job),
-          std::to_string(percent) + "% of steps; " + NumberText(job, "shards-done") + " of " +
-              NumberText(job, "shards") + " done" + (rate.empty() ? UnderWayText(job) : "") +
-              (failed == 0 ? "" : ", " + std::to_string(failed) + " failed") + rate +
-              TimeLeftText(job),
-          JsonText(job, "waiting")};
+  // A narrow terminal cuts the end of the brief text, so the time comes before the rate.
+  std::string brief = std::to_string(percent) + "% of steps; " + NumberText(job, "shards-done") +
+                      " of " + NumberText(job, "shards") + " done" +
+                      (failed == 0 ? "" : ", " + std::to_string(failed) + " failed") +
+                      TimeLeftText(job);
+  if (KnownWaitText(job).empty()) brief += rate.empty() ? UnderWayText(job) : rate;
+  return {percent, ProgressText(job), std::move(brief), JsonText(job, "waiting")};
 }
 
 std::string ComparisonText(const boost::json::object& job) {
@@ -247,6 +246,10 @@ void PrintJobTable(const std::vector<boost::json::object>& jobs, std::ostream& o
                     JsonText(job, "created")});
   }
   PrintSpaceTable(rows, out);
+  for (const boost::json::object& job : jobs) {
+    const std::string wait = KnownWaitText(job);
+    if (!wait.empty()) PrintWrapped("Job " + NumberText(job, "id") + " is " + wait, out);
+  }
 }
 
 void PrintTasks(const std::vector<boost::json::object>& tasks, std::ostream& out) {

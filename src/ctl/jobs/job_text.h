@@ -14,16 +14,15 @@
 #include <boost/json.hpp>
 
 #include "ctl/output/progress_report.h"
+#include "ctl/output/wrapped_text.h"
 
 namespace almanac::ctl {
-
-/// One paragraph of printable text, broken at spaces to fit 100 columns. Later lines are indented
-/// by two more columns than the first.
-void PrintWrapped(std::string_view text, std::ostream& out, std::size_t indent = 0);
 
 /// The moves, grouped by their reason; the nodes before and after; the refusals.
 void PrintJobPlan(const boost::json::object& plan, std::ostream& out);
 
+/// "waiting for move-grace, 54s left"; empty unless the job only waits for a known time.
+[[nodiscard]] std::string KnownWaitText(const boost::json::object& job);
 /// "Job 7: 35% of its steps; 3 of 12 shards done, 4 under way, 1.0 GiB of 4.2 GiB"
 [[nodiscard]] std::string ProgressText(const boost::json::object& job);
 [[nodiscard]] Progress ProgressOfJob(const boost::json::object& job);

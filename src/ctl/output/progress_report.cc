@@ -7,12 +7,14 @@
 
 #include "base/journal.h"
 #include "ctl/output/live_line.h"
-#include "ctl/output/table.h"
+#include "ctl/output/wrapped_text.h"
 
 namespace almanac::ctl {
 namespace {
 
 constexpr std::chrono::milliseconds kRedrawPause{100};
+/// With less room beside the bar, the start of an activity would say nothing.
+constexpr std::size_t kActivityColumnsMin = 20;
 constexpr std::uint64_t kWholePercent = 100;
 
 LiveLine* BarFor(const Invocation& invocation, const ProgressStyle& style) {
@@ -32,7 +34,9 @@ std::string BarText(const Progress& progress, std::size_t width) {
   const std::string bar = "[" + std::string(filled, '#') + std::string(cells - filled, '.') + "] ";
   const std::string whole = bar + WithActivity(progress.text, progress);
   if (whole.size() <= width || progress.brief.empty()) return whole;
-  return bar + WithActivity(progress.brief, progress);
+  const std::string brief = bar + progress.brief;
+  const std::string longer = WithActivity(brief, progress);
+  return longer.size() <= width || brief.size() + kActivityColumnsMin <= width ? longer : brief;
 }
 
 }  // namespace
@@ -66,7 +70,8 @@ void ProgressReport::Show(const Progress& progress) {
   if (line == printed_) return;
   due_at_ = clock_.Now() + kProgressLinePause;
   if (is_on_stderr_) lines_ << log::JournalPrefix(log::Level::kInfo);
-  lines_ << PrintableText(line) + "\n" << std::flush;
+  PrintFitted(line, lines_);
+  lines_.flush();
   printed_ = std::move(line);
 }
 

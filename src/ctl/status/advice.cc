@@ -20,6 +20,9 @@ void PrintCommands(const boost::json::object& reason, const CommandAdapter& adap
   for (const boost::json::object& each : dangerous) {
     std::erase(commands, http::JsonText(each, "command"));
   }
+  for (const std::string& statement : http::JsonTexts(reason, "statements")) {
+    out << kMargin << PrintableText(statement) << "\n";
+  }
   for (std::size_t i = 0; i < commands.size() && i < limit; ++i) {
     out << kMargin << PrintableText(adapt(commands[i])) << "\n";
   }

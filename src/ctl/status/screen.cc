@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text/ages.h"
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "ctl/jobs/job_client.h"
@@ -31,6 +32,7 @@ constexpr std::size_t kReasonLinesMax = 16;
 constexpr std::size_t kReasonColumnsMax = 300;
 constexpr std::size_t kCommandsPerReasonMax = 5;
 constexpr std::size_t kEffectsMax = 4;
+constexpr std::size_t kErrorsPerCauseMax = 1;
 constexpr std::size_t kNodesListedWhole = 6;
 constexpr std::size_t kFaultyNodesMax = 4;
 constexpr std::size_t kActivitiesMax = 2;
@@ -38,16 +40,6 @@ constexpr std::size_t kNotesMax = 3;
 constexpr std::size_t kCommandsPerNoteMax = 2;
 
 constexpr std::size_t kLabelColumns = 13;
-
-std::string AgeText(std::uint64_t seconds) {
-  constexpr std::uint64_t kMinute = 60;
-  constexpr std::uint64_t kHour = 60 * kMinute;
-  constexpr std::uint64_t kDay = 24 * kHour;
-  if (seconds < 2 * kMinute) return FormatCount(seconds, "second");
-  if (seconds < 2 * kHour) return FormatCount(seconds / kMinute, "minute");
-  return seconds < 2 * kDay ? FormatCount(seconds / kHour, "hour")
-                            : FormatCount(seconds / kDay, "day");
-}
 
 std::string WithoutFraction(const std::string& time) {
   const std::size_t dot = time.find('.');
@@ -85,7 +77,8 @@ std::string VersionsText(const StatusItems& nodes) {
 
 TableRow ServerRow(const boost::json::object& server) {
   const std::string expiry = JsonText(server, "certificate_expires");
-  return {JsonText(server, "http_address"), JsonText(server, "state"), JsonText(server, "role"),
+  return {JsonText(server, "http_address"), JsonText(server, "state"),
+          JsonText(server, "role") + (http::JsonFlag(server, "tie-breaker") ? ", tie-breaker" : ""),
           JsonText(server, "version"),
           expiry.empty() ? "" : "certificate expires " + expiry.substr(0, expiry.find('T'))};
 }
@@ -131,7 +124,7 @@ std::string BacklogText(const boost::json::object& backlog) {
     const std::uint64_t seconds = JsonNumber(backlog, "seconds");
     parts.push_back(std::to_string(shards) + " to compare (" +
                     FormatBytes(JsonNumber(backlog, "bytes")) +
-                    (seconds == 0 ? "" : ", about " + AgeText(seconds)) + ")");
+                    (seconds == 0 ? "" : ", about " + FormatAge(seconds)) + ")");
   }
   if (const std::uint64_t busy = JsonNumber(backlog, "busy_shards"); busy > 0) {
     parts.push_back(std::to_string(busy) + " recently written");
@@ -145,13 +138,15 @@ std::string StatusJobText(const boost::json::object& job) {
   const std::uint64_t ended = JsonNumber(job, "shards_done");
   const std::uint64_t undone =
       JsonNumber(job, "shards-failed") + JsonNumber(job, "shards-cancelled");
-  return "job " + NumberText(job, "id") + " is " + JsonText(job, "state") + ": " +
-         (job.contains("percent") ? NumberText(job, "percent") + "% of its steps; " : "") +
+  const std::string wait = KnownWaitText(job);
+  return "job " + NumberText(job, "id") + " is " + (wait.empty() ? JsonText(job, "state") : wait) +
+         ": " + (job.contains("percent") ? NumberText(job, "percent") + "% of its steps; " : "") +
          std::to_string(ended - std::min(ended, undone)) + " of " +
          FormatCount(JsonNumber(job, "shards_total"), "shard") + " done" +
          CountIfAny(job, "shards-failed", "failed") +
          CountIfAny(job, "shards-cancelled", "cancelled") +
-         CountIfAny(job, "shards_running", "under way") + " (" + JsonText(job, "name") + ")";
+         (wait.empty() ? CountIfAny(job, "shards_running", "under way") : "") + " (" +
+         JsonText(job, "name") + ")";
 }
 
 std::string OpenRestoreText(const boost::json::object& restore) {
@@ -220,7 +215,7 @@ class StatusScreen {
     const boost::json::object* backup = http::FindJsonObject(status_, "last_backup");
     Line("Last backup", backup == nullptr
                             ? "none recorded"
-                            : AgeText(JsonNumber(*backup, "age_seconds")) + " ago, at " +
+                            : FormatAge(JsonNumber(*backup, "age_seconds")) + " ago, at " +
                                   WithoutFraction(JsonText(*backup, "finished_at")));
     PrintActivities("Restores", JsonObjects(status_, "open_restores"), OpenRestoreText);
     PrintNotes(JsonObjects(status_, "notes"));
@@ -237,7 +232,7 @@ class StatusScreen {
 
   void Line(std::string label, const std::string& text) {
     label.resize(kLabelColumns, ' ');
-    out_ << Fit(label + text, kScreenColumns) << "\n";
+    PrintFitted(Fit(label + text, kScreenColumns), out_, kLabelColumns);
   }
 
   /// The worst cause is the first line, so that a monitor's notification names it.
@@ -249,13 +244,15 @@ class StatusScreen {
              "]";
     };
     std::ostringstream block;
+    SetTerminalWidth(block, TerminalWidth(out_));
     if (at == 0) {
       const std::string others =
           causes.size() == 1 ? "" : " (and " + FormatCount(causes.size() - 1, "more problem") + ")";
-      block << VerdictLine(JsonText(status_, "verdict"), text_of(cause) + others) << "\n";
+      PrintFitted(VerdictLine(JsonText(status_, "verdict"), text_of(cause) + others), block);
     } else {
       PrintWrapped(JsonText(cause, "verdict") + ": " + text_of(cause), block);
     }
+    PrintWrapped(Fit(JsonText(cause, "impact"), kReasonColumnsMax), block, 2);
     const StatusItems effects = JsonObjects(cause, "effects");
     const std::size_t shown = Limit(effects.size(), kEffectsMax);
     for (std::size_t i = 0; i < shown; ++i) PrintWrapped("- " + text_of(effects[i]), block, 2);
@@ -264,6 +261,10 @@ class StatusScreen {
     PrintCommands(cause, options_.adapt_command,
                   Limit(std::numeric_limits<std::size_t>::max(), kCommandsPerReasonMax), block);
     if (hides_removal) block << "  -v shows how to remove a node that is lost permanently\n";
+    const std::vector<std::string> errors = http::JsonTexts(cause, "errors");
+    for (std::size_t i = 0; i < Limit(errors.size(), kErrorsPerCauseMax); ++i) {
+      PrintWrapped("last error of " + Fit(errors[i], kReasonColumnsMax), block, 2);
+    }
     return block.str();
   }
 
@@ -279,7 +280,7 @@ class StatusScreen {
       std::vector<std::string> codes;
       codes.reserve(causes.size() - at);
       for (; at < causes.size(); ++at) codes.push_back(JsonText(causes[at], "code"));
-      out_ << Fit(MoreText(codes.size()) + ": " + FormatList(codes), kScreenColumns) << "\n";
+      PrintFitted(Fit(MoreText(codes.size()) + ": " + FormatList(codes), kScreenColumns), out_);
     }
   }
 
@@ -287,7 +288,8 @@ class StatusScreen {
     std::stringstream table;
     PrintSpaceTable(rows, table);
     for (std::string line; std::getline(table, line);) {
-      out_ << Fit("  " + line.substr(0, line.find_last_not_of(' ') + 1), kScreenColumns) << "\n";
+      PrintFitted(Fit("  " + line.substr(0, line.find_last_not_of(' ') + 1), kScreenColumns), out_,
+                  4);
     }
     if (omitted > 0) out_ << "  " << MoreText(omitted) << "\n";
   }
