@@ -18,7 +18,8 @@ import {
  * @typedef {{id: number, kind: string, state: string, created: string, finished: string | null, shards: number,
  *            'shards-done': number, 'shards-failed': number, bytes: number, 'bytes-done': number,
  *            'seconds-left': number | null, waiting: string, 'shards-running'?: number, percent?: number,
- *            'bytes-per-second'?: number | null, 'transfer-seconds-left'?: number | null}} Job
+ *            'bytes-per-second'?: number | null, 'transfer-seconds-left'?: number | null,
+ *            wait?: {cause: string, 'seconds-left': number} | null}} Job
  */
 /** @typedef {{tcpAddr: string, state: string, shards: number, bytes: number, 'shards-after': number, 'bytes-after': number}} Usage */
 /**
@@ -37,8 +38,11 @@ const TASK_FILTERS = {
 /** @type {(job: Job) => number} A leader of an older release counts only finished tasks. */
 const percentOf = (job) => job.percent || Math.floor(100 * job['shards-done'] / (job.shards || 1));
 
-/** @type {(job: Job) => Child} The longer of the two estimates, as influxd-ctl shows it. */
+/** @type {(job: Job) => Child} A known wait, or else the longer of the two estimates, as influxd-ctl shows it. */
 const timeLeft = (job) => {
+  if (job.wait) {
+    return h('div', {}, `waiting for ${job.wait.cause === 'grace' ? 'move-grace' : 'a safe deletion'}, ${span(job.wait['seconds-left'])} left`);
+  }
   const [whole, transfers] = [job['seconds-left'], job['transfer-seconds-left'] || 0];
   if (transfers > (whole || 0)) return h('div', {}, `about ${span(transfers)} left for transfers`);
   return whole !== null && `, about ${span(whole)} left`;
@@ -94,13 +98,11 @@ const jobTasks = (job) => {
     ]);
 };
 
-/** @type {(all: Job[]) => Child} The job that the address names, or else the oldest one that runs. */
+/** @type {(all: Job[]) => Job | undefined} The job that the address names, or else the oldest one that runs. */
 const chosenJob = (all) => {
   const { id } = place().query;
   const active = all.filter((each) => !each.finished).reverse();
-  const job = id ? all.find((each) => String(each.id) === id) : active.find((each) => each.state === 'running') || active[0];
-  if (!job) return id && h('section', {}, 'Job ', name(id), ' does not exist, or has left the history.');
-  return jobTasks(job);
+  return id ? all.find((each) => String(each.id) === id) : active.find((each) => each.state === 'running') || active[0];
 };
 
 /** @type {(plan: Plan) => Child} */
@@ -120,14 +122,19 @@ const preview = (plan) => [
 
 /** @type {() => Child} */
 export const jobs = () => {
-  const { plan } = place().query;
+  const { id, plan } = place().query;
   const list = use('jobs');
   // Planning asks every data node, so it runs once per request and is not polled.
   const planned = plan && use('rebalance', { plan }, { every: Infinity, timeout: 35000 });
+  /** @type {Job[]} */
+  const all = list.data ? list.data.jobs : [];
+  const chosen = planned ? undefined : chosenJob(all);
+  const others = all.filter((job) => job !== chosen);
+  const detail = chosen ? jobTasks(chosen) : id && list.data && h('section', {}, 'Job ', name(id), ' does not exist, or has left the history.');
   return [
     h('p', {}, h('a.button', { href: linkTo('jobs', { plan: (Number(plan) || 0) + 1 }) },
       plan ? 'Preview again' : 'Preview a rebalance'), h('span.muted', {}, ' A preview changes nothing.')),
-    h('div', {}, planned ? section('Rebalance preview', planned, preview) : list.data && chosenJob(list.data.jobs)),
-    section('Jobs', list, (data) => jobsTable(data.jobs)),
+    h('div', {}, planned ? section('Rebalance preview', planned, preview) : detail),
+    (!chosen || others.length > 0) && section(chosen ? 'Other jobs' : 'Jobs', list, () => jobsTable(others)),
   ];
 };

@@ -42,7 +42,7 @@ const metaTable = (nodes, servers, self) => {
     const server = servers.find((each) => each.http_address === node.httpAddr);
     return [
       [name(node.httpAddr), node.httpAddr === self && h('span.muted', {}, ' (this server)')],
-      node.role === 'leader' ? h('strong', {}, 'leader') : node.role,
+      [node.role === 'leader' ? h('strong', {}, 'leader') : node.role, server && server['tie-breaker'] && ', tie-breaker'],
       state(node.state),
       server && server.version ? name(server.version) : unknown(),
       expiry(server && server.certificate_expires),

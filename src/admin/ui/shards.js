@@ -13,6 +13,7 @@ import { useDataNodes } from './status.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {import('./status.js').DataNode} DataNode */
+/** @typedef {import('./catalog.js').Database} Database */
 /** @typedef {{database: string, policy: string}} Policy */
 /** @typedef {Record<string, number>} Cell `shards`, `bytes`, and a count for each of FAULTS and ACTIVITIES. */
 /** @typedef {{first: string, last: string, start: string, end: string, groups: number, cells: Record<string, Cell>}} Column */
@@ -35,7 +36,7 @@ const ACTIVITIES = [
   { word: 'queued', look: 'queued', mark: '…' },
 ];
 
-/** @type {(databases: import('./catalog.js').Database[], chosen: Policy) => HTMLElement} */
+/** @type {(databases: Database[], chosen: Policy) => HTMLElement} */
 const picker = (databases, chosen) => h('nav.chips', { 'aria-label': 'Retention policies' },
   databases.flatMap((database) => database.policies.map((policy) => h('a.chip', {
     'href': linkTo('shards', { database: database.name, policy: policy.name, search: place().query.search }),
@@ -165,19 +166,36 @@ const policyMap = (policy) => {
   ];
 };
 
+/** @type {(database: Database) => number} Databases with faulty shards come first, and `_internal` last. */
+const rank = ({ name: database, policies }) => {
+  if (policies.some((policy) => policy.unavailable)) return 0;
+  if (policies.some((policy) => policy['under-replicated'])) return 1;
+  return database === '_internal' ? 3 : 2;
+};
+
+/** @type {(search: string) => import('./data.js').Source<Database[]>} By rank, and then the largest first. */
+const useDatabases = (search) => {
+  // Each response is only the first page in its order.
+  const [largest, faulty] = [use('databases', { search, order: 'size' }, { every: 5000 }), use('databases', { search })];
+  if (!largest.data || !faulty.data) return { ...(faulty.data ? largest : faulty), data: undefined };
+  /** @type {Map<string, Database>} */
+  const byName = new Map([...largest.data.databases, ...faulty.data.databases].map((each) => [each.name, each]));
+  const offered = Array.from(byName.values()).filter((each) => each.policies.length > 0);
+  return { ...faulty, data: offered.sort((a, b) => rank(a) - rank(b) || b.bytes - a.bytes) };
+};
+
 /** @type {() => Child} */
 export const shards = () => {
   const { query } = place();
-  const source = use('databases', { search: query.search });
-  /** @type {import('./catalog.js').Database[]} */
-  const databases = (source.data ? source.data.databases : []).filter((/** @type {any} */ each) => each.policies.length > 0);
+  const source = useDatabases(query.search);
+  const databases = source.data || [];
   let chosen = query.database ? { database: query.database, policy: query.policy || '' } : undefined;
   if (!chosen && databases.length > 0) {
     const { name: database, policies } = databases[0];
     const policy = policies.find((each) => each.unavailable) || policies.find((each) => each['under-replicated']) ||
       policies.find((each) => each.default) || policies[0];
     chosen = { database, policy: policy.name };
-    // Otherwise the map would jump to another policy when the order by health changes.
+    // Otherwise the map would jump to another policy when the order changes.
     if (!query.search) history.replaceState(null, '', linkWith(chosen));
   }
   const shown = chosen;

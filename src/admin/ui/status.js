@@ -1,15 +1,15 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The cluster's status as the server states it: the verdict, its reasons, and the key figures.
-import { causeItem, noteItem } from './advice.js';
+// The cluster's status as the server states it: the key figures, the verdict, and its reasons.
+import { causeItem, noteList } from './advice.js';
 import { use } from './data.js';
 import { h } from './dom.js';
 import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {import('./advice.js').Cause} Cause */
-/** @typedef {{http_address: string, role: string, state: string, version?: string, certificate_expires?: string}} Server */
+/** @typedef {{http_address: string, role: string, state: string, version?: string, certificate_expires?: string, 'tie-breaker'?: boolean}} Server */
 /**
  * @typedef {{id: number, state: string, problem?: string, version?: string, shards: number, bytes: number,
  *            unfit_for_clients?: string, gateway?: boolean, capacity?: number, workload?: import('./workload.js').Figures}} NodeStatus
@@ -54,6 +54,16 @@ const figure = (label, value, ...details) => h('div.figure', {}, h('dt', {}, lab
 /** @type {(tone: import('./parts.js').Tone, number: number, word: string) => Child} */
 const finding = (tone, number, word) => number > 0 && [badge(tone, `${count(number)} ${word}`), ' '];
 
+/** @type {(label: string, members: {state: string, unfit_for_clients?: string}[]) => HTMLElement} */
+const running = (label, members) => {
+  const states = members.map((member) => (member.state === 'up' && member.unfit_for_clients) || member.state);
+  /** @type {(word: string) => number} */
+  const having = (word) => states.filter((each) => each === word).length;
+  const up = members.filter((member) => member.state === 'up').length;
+  return figure(label, members.length > 0 ? `${count(up)} of ${count(members.length)} up` : 'none',
+    Array.from(new Set(states)).filter((word) => word !== 'up').map((word) => finding(toneOf(word), having(word), word)));
+};
+
 /** @type {(status: Status) => HTMLElement} */
 const verified = ({ shards, verification, 'verification_backlog': backlog }) => {
   const findings = [finding('warn', shards.incomplete, 'incomplete'), finding('warn', shards.conflicting, 'conflicting')];
@@ -74,6 +84,8 @@ const figures = (status) => {
   const { shards, survives, 'last_backup': backup } = status;
   const lost = shards['healthy-but-lost'] || 0;
   return h('dl.figures', {},
+    running('Data nodes', status.data_nodes),
+    running('Meta servers', status.servers),
     figure('Healthy shards', `${count(shards.healthy - lost)} of ${count(shards.total)}`, finding('bad', lost, 'lost'),
       finding('bad', shards.unavailable, 'unavailable'), finding('bad', shards.ownerless, 'ownerless'),
       finding('warn', shards.under_replicated, 'under-replicated')),
@@ -84,10 +96,10 @@ const figures = (status) => {
 
 /** @type {(status: Status) => Child} A leader of release 0.2.0 does not group its reasons. */
 export const statusReport = (status) => [
+  figures(status),
   h('ul.reasons', {}, status.reasons.length > 0 ? (status.causes || status.reasons).map(causeItem) :
     h(`li.reason.${toneOf(status.verdict)}`, {}, h('p', {}, state(status.verdict), ' The cluster reports no problem.'))),
-  status.notes && status.notes.length > 0 && h('ul.reasons', { 'aria-label': 'Notes' }, status.notes.map(noteItem)),
+  noteList(status.notes || [], status.verdict !== 'ok'),
   status.unchecked && status.unchecked.length > 0 &&
     h('p.muted', {}, `Not checked: ${status.unchecked.join(', ')}. See [shards] node-statistics.`),
-  figures(status),
 ];
