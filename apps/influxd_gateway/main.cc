@@ -28,25 +28,30 @@ namespace almanac {
 namespace {
 
 constexpr const char* kUsage =
-    R"(Stands in front of a data node's TCP port, so that other nodes read right answers from it.
+    R"(Stands in front of a data node's TCP port, so that other nodes read right
+answers from it.
 
 Usage: influxd-gateway run [flags]
-       influxd-gateway bind-address [flags]   prints the address that the data node binds
+       influxd-gateway bind-address [flags]   prints the node's bind address
        influxd-gateway version
 
-  -config PATH      the data node's configuration file; its INFLUXDB_* variables apply too
-                    (default: the file that influxd would read)
+  -config PATH      the data node's configuration file; its INFLUXDB_* variables
+                    apply too (default: the file that influxd would read)
   -hostname NAME    only if influxd is started with this flag
-  -listen ADDRESS   where the gateway takes the node's callers; separate several with commas
-                    (default 127.0.0.1:8087,[::1]:8087)
-  -node ADDRESS     where the gateway reaches the node (default: the node's bind-address)
-  -metrics ADDRESS  also serve /metrics here, without TLS and without access to the node
+  -listen ADDRESS   where the gateway takes the node's callers; separate several
+                    with commas (default 127.0.0.1:8087,[::1]:8087)
+  -node ADDRESS     where the gateway reaches the node (default: the node's
+                    bind-address)
+  -metrics ADDRESS  also serve /metrics here, without TLS and without access to
+                    the node
   -meta-servers LIST
-                    the meta servers to ask while the node has no list of them, as on an empty disk;
-                    separate them with commas (default: $INFLUXD_GATEWAY_META_SERVERS)
+                    the meta servers to ask while the node has no list of them,
+                    as on an empty disk; separate them with commas (default:
+                    $INFLUXD_GATEWAY_META_SERVERS)
   -refusal-socket PATH
-                    while this socket exists, ask it to refuse the node's connections to hosts that
-                    are off (default: $INFLUXD_GATEWAY_REFUSAL_SOCKET, which the systemd unit sets)
+                    while this socket exists, ask it to refuse the node's
+                    connections to hosts that are off (default:
+                    $INFLUXD_GATEWAY_REFUSAL_SOCKET, set by the systemd unit)
 
 The gateway listens only while the node does. See docs/gateway.md.
 )";

@@ -17,7 +17,7 @@ namespace almanac::apps {
 struct ServerFlagHelp {
   std::string_view name;
   std::string_view value;  ///< Empty: a switch.
-  std::string_view text;   ///< Lines end where the usage text breaks them.
+  std::string_view text;
 };
 
 struct ServerCommandHelp {

@@ -33,12 +33,16 @@ TEST(ServerUsage, ALineThatBreaksGoesOnInItsColumn) {
 
 Usage: influxd-meta run [flags]
 
-    -config <path>       the configuration file; default: $INFLUXDB_META_CONFIG_PATH,
-                         ~/.influxdb/influxdb-meta.conf or /etc/influxdb/influxdb-meta.conf
-    -single-server       bootstrap a one-member cluster without add-meta, unless this server
-                         was removed from a cluster. Remove the flag after adding members: with
-                         it, a server that loses its directory bootstraps an empty cluster
-    -hostname <name>     the name by which other hosts reach this node; overrides hostname
+    -config <path>       the configuration file; default:
+                         $INFLUXDB_META_CONFIG_PATH,
+                         ~/.influxdb/influxdb-meta.conf or
+                         /etc/influxdb/influxdb-meta.conf
+    -single-server       bootstrap a one-member cluster without add-meta, unless
+                         this server was removed from a cluster. Remove the flag
+                         after adding members: with it, a server that loses its
+                         directory bootstraps an empty cluster
+    -hostname <name>     the name by which other hosts reach this node;
+                         overrides hostname
     -pidfile <path>      write the process id to this file
 )");
 }
