@@ -10,12 +10,13 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 
 from move_bench import verdict
-from move_rig import process_number, process_path
+from move_rig import process_number
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests/data_nodes/kits"))
 
 import scenario  # noqa: E402
 import wide_kit  # noqa: E402
+from wide_status import cpu_ms, with_copies  # noqa: E402
 
 import data_node  # noqa: E402  # isort: skip
 import process_cluster as pc  # noqa: E402  # isort: skip
@@ -28,12 +29,6 @@ MOVES = 105
 READINESS_REQUESTS = 2000
 SETTINGS = data_node.Settings(continuous_query_interval="1h", index="tsi1")
 Costs = dict[str, float]
-
-
-def cpu_ms(server: pc.Node) -> float:
-    """Of the threads that run now. The server's pools keep their threads."""
-    tasks = pathlib.Path(process_path(server, "task"))
-    return sum(int(path.read_text().split()[0]) for path in tasks.glob("*/schedstat")) / 1e6
 
 
 @contextlib.contextmanager
@@ -131,7 +126,8 @@ def compare(what: str, measure: Callable[[int], Costs], size: int) -> None:
 
 
 def main() -> None:
-    parts = {"nodes": (with_nodes, 10), "shards": (with_shards, 1000), "verification": (verifying, 24)}
+    parts = {"nodes": (with_nodes, 10), "shards": (with_shards, 1000), "verification": (verifying, 24),
+             "copies": (with_copies, 10_000)}
     parser = argparse.ArgumentParser(prog="./dev bench wide", description=__doc__)
     parser.add_argument("-bin", required=True, help=argparse.SUPPRESS)
     parser.add_argument("-only", choices=parts)
@@ -139,7 +135,7 @@ def main() -> None:
     wide_kit.use_programs(os.path.abspath(options.bin))
     for name, (measure, size) in parts.items():
         if options.only in (None, name):
-            compare("nodes" if name == "nodes" else "shards", measure, size)
+            compare("shards" if name == "verification" else name, measure, size)
 
 
 if __name__ == "__main__":
