@@ -1,10 +1,13 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Runs influxd-ctl with only the given environment, and writes files as editors and shells save them."""
+import fcntl
 import os
 import pty
 import select
+import struct
 import subprocess
+import termios
 from collections.abc import Iterator
 from typing import Any
 
@@ -31,11 +34,19 @@ def saved_forms(text: str) -> Iterator[tuple[str, bytes]]:
         yield encoding + " without a mark", windows.encode(encoding)
 
 
+def on_terminal(*words: str, columns: int = 80, program: str = "influxd-ctl") -> list[str]:
+    """The lines that a command prints on a terminal of that width."""
+    command = ["/bin/sh", "-c", '"$@"; echo EXITED', "sh", os.path.join(harness.BIN, program), *words]
+    with Terminal(command, {"TERM": "dumb"}, columns) as terminal:
+        return terminal.expect("EXITED").splitlines()[:-1]
+
+
 class Terminal:
     """A program whose three streams are a terminal."""
 
-    def __init__(self, command: list[str], env: dict[str, str] | None = None) -> None:
+    def __init__(self, command: list[str], env: dict[str, str] | None = None, columns: int = 0) -> None:
         self.ours, self.theirs = pty.openpty()
+        fcntl.ioctl(self.ours, termios.TIOCSWINSZ, struct.pack("4H", 24, columns, 0, 0))
         self.process = subprocess.Popen(command, stdin=self.theirs, stdout=self.theirs, stderr=self.theirs, env=env,
                                         start_new_session=True)
 

@@ -21,6 +21,7 @@ import wire  # noqa: E402
 from browser import Browser  # noqa: E402
 from scenario import DAY, START, data_node, harness, pc  # noqa: E402
 from certificate_kit import self_signed  # noqa: E402
+from tool_kit import on_terminal  # noqa: E402
 
 MARKUP = "<img src=x onerror=alert(1)>"
 META, DATA = '[aria-label="Meta servers"] tbody tr', '[aria-label="Data nodes"] tbody tr'
@@ -140,6 +141,7 @@ class Console(unittest.TestCase):
                 page.wait_text('[aria-label="Jobs"] tbody tr', " B/s", "left for transfers")
                 page.click(".tabs a", "Jobs")
                 page.wait_text('[aria-label="Job 1"]', "jobs pause 1", third.tcp)
+                self.assertEqual(page.texts("main")[0].count("1 rebalance"), 1)
                 self.assertNotIn("queued", str(page.texts('[aria-label="Job 1"]')))
                 self.assertEqual(page.texts("a.chip[aria-current]"), ["Active"])
                 page.click("a.chip", "All")
@@ -188,8 +190,10 @@ class Console(unittest.TestCase):
 
                 for node in lost:
                     node.kill()
-                page.wait_text(".reason", "critical", "2 data nodes are down", "no readable replica", "fewer replicas")
+                page.wait_text(".reason", "critical", "have not responded", "no readable replica", "fewer replicas")
                 self.assertEqual(len(page.texts(".reason:not(.idle)")), 1)
+                self.assertEqual(page.texts('[aria-label="Notes"]'), [])
+                page.click(".notes button", "Show 1 note")
                 page.wait_text('[aria-label="Notes"]', "database db have different owners", "placement together")
                 self.assertNotIn("-force", page.driver.page_source)
                 page.click(".danger button", "last resort")
@@ -198,6 +202,47 @@ class Console(unittest.TestCase):
                 page.wait_text("main", "No jobs")
                 page.click(".tabs a", "Overview")
                 page.wait_text(".danger button", "Show the last resort")
+
+    def test_a_dead_host_is_one_message(self):
+        with with_consoles() as cluster:
+            server, _, dead = cluster.nodes
+            host = "127.0.0.3"
+            dead.http, dead.raft = (address.replace(pc.LOOPBACK, host) for address in (dead.http, dead.raft))
+            (first,) = cluster.form().join_data(1)
+            (second,) = cluster.join_data(1, data_node.Settings(host=host))
+            fill(cluster, "few", 2, 1)
+            fill(cluster, "many", 2, 3)
+            with self.shown(server) as page:
+                cluster.let_the_leader_see()
+                page.click(".tabs a", "Shard map")
+                page.wait("the largest first", lambda: page.texts("a.chip") == ["many / rp", "few / rp"])
+                page.click(".tabs a", "Overview")
+                dead.pause()
+                second.pause()
+                page.wait_text(".reason", f"Host {host} has not responded for", "can still query", dead.http,
+                               f"Last error of data node {second.tcp}")
+                page.wait("one message", lambda: len(page.texts(".reason")) == 1, 60)
+                self.assertRegex(" ".join(page.texts('[aria-label="Status"] .content')[0].split()),
+                                 "^Data nodes 1 of 2 up . 1 down Meta servers 2 of 3 up . 1 down")
+                shown = on_terminal("-bind", server.http, "status")
+                self.assertRegex(shown[0], rf"^WARNING: host {host} has not responded for \d+ \w+ \[data-node-down\]$")
+                self.assertEqual([line for line in shown if len(line) > 80 or line.startswith("warning")], [])
+                self.assertEqual({reason["code"] for reason in cluster.leader(cluster.nodes[:2]).get_json(
+                    "/cluster-status")["reasons"]}, {"data-node-down", "peer-down", "shards-under-replicated"})
+                first.write("few", f"m v=1 {START + 1}")
+                self.assertEqual(first.count("few"), 41)
+                dead.resume()
+                page.wait_text(".reason", f"Data node {second.tcp} has not responded for")
+
+    def test_a_move_that_waits_for_its_grace(self):
+        with with_consoles(1) as cluster:
+            cluster.nodes[0].environment["INFLUXDB_SHARDS_MOVE_GRACE"] = "100s"
+            (source,) = cluster.form().join_data(1)
+            fill(cluster, "db", 1, 1)
+            cluster.must("move-shard", source.tcp, cluster.join_data(1)[0].tcp, "1", "-y")
+            with self.shown(cluster.nodes[0]) as page:
+                page.wait_text('[aria-label="Active jobs"]', "waiting for move-grace", " s left")
+                page.wait_text('[aria-label="Notes"] .command', 'ALTER RETENTION POLICY "rp" ON "db" REPLICATION 2')
 
     def test_the_placement_of_databases(self):
         with with_consoles(1) as cluster:

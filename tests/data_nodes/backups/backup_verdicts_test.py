@@ -68,6 +68,21 @@ class Verdicts(job_kit.JobCase):
             self.assert_whole(backup)
         self.assertEqual(self.back_up(compares=False, name="large").answer["copied"], 0)
 
+    def test_a_verdict_without_digests_gets_them(self):
+        """`heal` records such a verdict, as release 0.7.0 does. A new leader's own first round takes 10 s."""
+        (server,) = self.cluster.nodes
+        server.stop()
+        self.first.write(DATABASE, lines([5000]), consistency="all")
+        for node in self.cluster.data:
+            node.flush_shard(1)
+        del server.environment["INFLUXDB_SHARDS_VERIFY_INTERVAL"]
+        server.start()
+        pc.wait_for("heal verifies the shard", lambda: self.cluster.ctl("heal", "-y")
+                    and server.get_json("/cluster-status")["shards"]["verified"] == 1, 30, 0.2)
+        self.assertEqual(self.verdicts(), [])
+        self.wait_verified()
+        self.assert_whole(self.back_up(compares=False))
+
     def test_a_point_that_only_the_other_owner_has_is_saved(self):
         self.second.write_shard(DATABASE, 1, lines([5000]))
         self.assert_whole(self.back_up(compares=True))

@@ -13,7 +13,7 @@ import job_kit
 import scenario
 from scenario import harness
 
-from tool_kit import Terminal  # isort: skip
+from tool_kit import Terminal, on_terminal, run  # isort: skip
 
 ERASE = "\r\x1b[K"
 
@@ -30,6 +30,13 @@ class Progress(job_kit.JobCase):
         self.assertIn(" 60% of steps; 0/1, 1 under way ", self.cluster.must("jobs"))
 
         follow = self.tool("jobs", "show", str(job), "-wait", "50s")
+        self.wait_job(job, "waits for its grace", lambda found: found["wait"])
+        for words in (["jobs"], ["status"], ["jobs", "show", str(job), "-wait", "600ms"]):
+            shown = on_terminal(*self.tool(*words)[1:])
+            self.assertRegex(" ".join(" ".join(shown).split()), r"waiting for move-grace, (1m)?\d+s left")
+        self.assertLessEqual(max(len(line) for line in shown if line.startswith(("Job", " "))), 80)
+        with Terminal(follow, {"TERM": "xterm"}, 80) as terminal:
+            self.assertRegex(terminal.expect(" left"), r"done, waiting for move-grace, (1m)?\d+s left")
         with Terminal(follow, {"TERM": "xterm"}) as terminal:
             self.assertRegex(terminal.expect("60%"), r"^\r\x1b\[K\[#+\.+\] ")
             fcntl.ioctl(terminal.ours, termios.TIOCSWINSZ, struct.pack("4H", 24, 30, 0, 0))
@@ -42,6 +49,15 @@ class Progress(job_kit.JobCase):
                              rf"^Job {job}: 60% of its steps; 0 of 1 shard done, 1 under way, [^\x1b]*$")
         logged = self.cluster.ctl("jobs", "show", str(job), "-wait", "600ms")
         self.assertRegex(logged.stdout, rf"^Job {job}: 60% of its steps; .*\n\Z")
+
+    def test_help_fits_the_terminal_and_keeps_its_words(self) -> None:
+        listed = run("help").stdout.split("Which repair")[0].splitlines()
+        commands = [line.split()[:1] for line in listed if line.startswith("    ") and line.split()[0] != "help"]
+        self.assertIn(["backup"], commands)
+        for words, columns in [([], 80), ([], 120), *((command, 80) for command in commands)]:
+            shown = on_terminal("help", *words, columns=columns)
+            self.assertEqual([line for line in shown if len(line) > columns], [])
+            self.assertEqual(" ".join(shown).split(), run("help", *words).stdout.split())
 
     def test_the_result_replaces_the_bar(self) -> None:
         first, _ = self.begin(copies=2, keys={"move-grace": "300ms"})

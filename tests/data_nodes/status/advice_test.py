@@ -46,8 +46,9 @@ class Advice(job_kit.JobCase):
                             lambda found: [node["state"] for node in found["data_nodes"]].count("down") == 2)
         self.assertLessEqual({"data-node-down", "shards-unavailable", "shards-under-replicated"}, codes(found))
         (cause,) = found["causes"]
-        self.assertEqual((cause["verdict"], cause["text"]),
-                         ("critical", f"2 data nodes are down: {lost[0].tcp}, {lost[1].tcp}"))
+        self.assertEqual(cause["verdict"], "critical")
+        self.assertRegex(cause["text"], rf"^data nodes {lost[0].tcp}, {lost[1].tcp} have not responded for at least \d")
+        self.assertIn("queries can fail or miss points", cause["impact"])
         owners = [*self.cluster.shards(DATABASE).values(), *self.cluster.shards("single").values()]
         for node, dangerous in zip(lost, cause["dangerous"], strict=True):
             stranded = sum(node in each and set(each) <= set(lost) for each in owners)

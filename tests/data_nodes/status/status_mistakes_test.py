@@ -26,15 +26,15 @@ class Replicas(tls_kit.TlsCase):
         first.query("CREATE DATABASE x WITH DURATION 30d")
         self.assertEqual(status(self.cluster)["notes"], [])
         others = self.cluster.join_data(2, self.settings)
-        first.query("CREATE DATABASE y WITH DURATION 30d")
+        first.query(r'CREATE DATABASE "y \"z" WITH DURATION 30d NAME "default"')
         first.query("CREATE DATABASE plain")
         first.write("x", "m v=1")
         found = wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok")
-        self.assertIn("policies x.autogen, y.autogen have one replica", note(found, "single-replica")["text"])
-        statement = "ALTER RETENTION POLICY <policy> ON <database> REPLICATION 2"
-        self.assertIn(statement + ", and then run influxd-ctl heal", " ".join(self.cluster.must("status").split()))
-        for database in "xy":
-            first.query(statement.replace("<policy>", "autogen").replace("<database>", database))
+        self.assertIn('policies x.autogen, y "z.default have one replica', note(found, "single-replica")["text"])
+        statements = [line for line in self.cluster.must("status").splitlines() if line.startswith("      ALTER")]
+        self.assertEqual(len(statements), 2)
+        for statement in statements:
+            first.query(statement)
         self.heal_to_two_replicas()
 
         first.query("ALTER RETENTION POLICY autogen ON x REPLICATION 3")
