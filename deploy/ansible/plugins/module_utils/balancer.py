@@ -22,6 +22,7 @@ _UNIT = UNITS["balancer"]
 _DEFAULTS = "/etc/default/haproxy"
 _DROP_IN = "/etc/systemd/system/haproxy.service.d/almanac.conf"
 _TIMEOUT_SECONDS = 30
+_SECTIONS = ("data", "data-fit", "data-reachable", "meta")
 _DROP_IN_START = """\
 [Unit]
 # HAProxy takes every node for fit until its first check, so a node on this host starts after that check.
@@ -100,7 +101,7 @@ def _worker() -> list[str]:
 
 def _backends() -> list[Json]:
     return [{**row, "name": f"{row['# pxname']}/{row['svname']}", "host": row["svname"].partition(":")[0]}
-            for row in csv.DictReader(_ask("show stat -1 4 -1").splitlines()) if row["# pxname"] in ("data", "meta")]
+            for row in csv.DictReader(_ask("show stat -1 4 -1").splitlines()) if row["# pxname"] in _SECTIONS]
 
 
 def _load() -> None:
@@ -166,9 +167,10 @@ def check_backends(names: list[str]) -> None:
     def problems() -> Iterator[str]:
         backends = {backend["name"]: backend for backend in _backends()}
         for name in names:
-            if not (found := backends.get(name)):
+            # In the file of an earlier release, the section `data` checks the nodes itself.
+            if not (found := backends.get(name.replace("data/", "data-fit/")) or backends.get(name)):
                 yield f"HAProxy lacks the backend {name}; see journalctl -u haproxy"
-            elif found["status"] == "MAINT":  # The operator has disabled it, which also stops its checks.
+            elif backends.get(name, found)["status"] == "MAINT":  # The operator has disabled it.
                 continue
             elif not found["check_status"].endswith("L7OK") and found["check_code"] != "409":
                 yield (f"HAProxy's check of {name} at {found['addr']} fails ({found['check_desc'] or found['status']})"
