@@ -18,6 +18,7 @@ almanac_package_test(ansible_test "real-nodes;long" 4800 ansible_test.py Life)
 almanac_package_test(ansible_takeover_test "real-nodes;long" 2400 ansible_test.py TakeOver)
 almanac_package_test(ansible_used_hosts_test "real-nodes;long" 3600 ansible_used_hosts_test.py)
 almanac_package_test(first_week_test "real-nodes;long" 2400 first_week_test.py)
+almanac_package_test(host_outage_test "real-nodes;long" 2400 outage_test.py)
 almanac_package_test(client_only_test "client;long" 2400 client_only_test.py)
 
 add_test(NAME collection_test COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/collection_test.py)

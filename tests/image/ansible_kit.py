@@ -33,6 +33,11 @@ useradd --create-home deploy
 install -D -o deploy -t /home/deploy/.ssh /root/.ssh/authorized_keys
 echo 'deploy ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/deploy
 """
+#: Only what docs/production.md requires. Its steps and the playbook install the rest, from apt's cache.
+MINIMAL_SETUP = f"""{production.REQUIRED}
+{nspawn.INSTALL} python3
+for package in ansible-core curl openssl haproxy; do {nspawn.INSTALL} --download-only $package; done
+"""
 UNITS = "influxd-meta influxdb influxd-gateway haproxy"
 #: The exit status of systemd-nspawn when its host asks for a reboot.
 REBOOT = 133

@@ -65,6 +65,10 @@ class Inventory(Case):
                                ({"meta": "192.0.2.1"}, "ansible_host"), ({"meta": "../m"}, "not a DNS name"),
                                ({"almanac_gateway": False}, "did you mean almanac_gateways"),
                                ({"almanac_wait_minutes": "10m"}, "whole number"),
+                               ({"almanac_tie_breaker": "m"}, "true or false"),
+                               ({"almanac_tie_breaker": True}, "d has almanac_tie_breaker, but is not in almanac_meta"),
+                               ({"meta": "d b", "almanac_tie_breaker": True,
+                                 "almanac_meta_settings": {"meta": {"tie-breaker": False}}}, "must not set meta.tie"),
                                ({"almanac_restore": None}, "one name or path"),
                                ({"balancer": "d", "almanac_balancer_port": "8086"}, "a node on the same host"),
                                ({"almanac_data_settings": "flux"}, "must map sections.*group_vars"),
@@ -92,6 +96,14 @@ class Files(Case):
         self.assertEqual(tomllib.loads(configs.dump(rendering.settings(given, "d", "data"))), expected)
         self.assertEqual(expected["hostname"], "d")
 
+    def test_only_a_tie_breakers_server_gets_its_key(self):
+        variables = {"a": {}, "b": {"almanac_tie_breaker": "false"}, "c": {"almanac_tie_breaker": "yes"}}
+        given = site.Site({"almanac_meta": list(variables), "almanac_data": ["c"]},
+                          {host: {"almanac_directory": str(self.folder), **own} for host, own in variables.items()})
+        self.assertEqual([rendering.settings(given, host, "meta").get("meta.tie-breaker") for host in variables],
+                         [None, None, True])
+        self.assertNotIn("meta.tie-breaker", rendering.settings(given, "c", "data"))
+
     def test_every_placeholder_of_the_examples_is_filled(self):
         for file in self.folder.iterdir():
             self.assertNotRegex(rendering.example(self.site(), file.name), "@|/root/cluster")
@@ -99,7 +111,7 @@ class Files(Case):
     def test_the_load_balancer_lists_the_members(self):
         text = rendering.balancer(self.site(balancer="d"), "d", {"meta": ["data1:8091"], "data": ["y:8088", "x:8088"]})
         self.assertEqual(re.findall(r"(?m)^  (?:server .*|bind :\d+)", text[BALANCER_CONFIG]), [
-            "  bind :9086", "  server x:8088 x:8086 verifyhost x", "  server y:8088 y:8086 verifyhost y",
+            "  bind :9086", *3 * ["  server x:8088 x:8086 verifyhost x", "  server y:8088 y:8086 verifyhost y"],
             "  server data1 data1:8091 verifyhost data1"])
 
     def test_edits_are_noticed(self):

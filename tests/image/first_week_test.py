@@ -5,9 +5,11 @@ import contextlib
 import json
 import re
 import shlex
+import shutil
 import sys
 import tempfile
 import urllib.parse
+from pathlib import Path
 
 import ansible_kit as kit
 import production_test as production
@@ -15,15 +17,15 @@ from ansible_kit import ROOT, Traffic, pc, released, repeating, run
 
 PAGE = "routine_tasks.md"
 HOSTS = "db1 db2 db3"
-EARLIER = released.LEVEL_10
-SETUP = f"{kit.SETUP}\n{kit.nspawn.INSTALL} --download-only prometheus"
+EARLIER = released.LEVEL_11
+SETUP = f"{kit.MINIMAL_SETUP}\n{kit.nspawn.INSTALL} --download-only prometheus"
 
 
 class FirstWeek(kit.SiteTest):
     def test_from_the_download_to_the_removal(self):
         self.boot(self.enterContext(contextlib.ExitStack()), HOSTS.split(), admin="db1")
         for stage in (self.install, self.set_up_prometheus, self.reset_the_password, self.add_a_replica,
-                      self.query_as_grafana, self.roll_back, self.uninstall):
+                      self.rebuild_an_index, self.query_as_grafana, self.roll_back, self.uninstall):
             print(stage.__name__, file=sys.stderr)
             stage()
 
@@ -79,6 +81,24 @@ class FirstWeek(kit.SiteTest):
         (shards,) = [each for each in self.client("admin").query("SHOW SHARDS", "db1") if each["name"] == "telegraf"]
         self.assertEqual({len(row[-1].split(",")) for row in shards["values"]}, {3})
 
+    def rebuild_an_index(self):
+        """Without influx_inspect, the steps change nothing. The playbook then installs it, and restarts no node."""
+        host = self.hosts["db3"]
+        index = max(host.root.glob("var/lib/influxdb/data/telegraf/autogen/*/index"))
+        (block,) = kit.shell_blocks.extract((ROOT / "docs/power_cuts.md").read_text(), "Rebuild an index")
+        steps = block.commands.replace("db=db rp=rp shard=12", f"db=telegraf rp=autogen shard={index.parent.name}")
+        process = host.shell("systemctl show -p MainPID influxdb")
+        self.assertIn("influx_inspect", host.attempt(steps).stderr)
+        self.assertTrue((index / "0/MANIFEST").exists())
+        shutil.copy(Path(kit.data_node.real_program().path).with_name("influx_inspect"), self.files)
+        self.play()
+        self.assertEqual(host.shell("systemctl show -p MainPID influxdb"), process)
+        (index / "0/MANIFEST").write_text("")
+        host.shell(steps)
+        self.assertTrue((index / "0/MANIFEST").read_text())
+        pc.wait_for("the node responds", lambda: self.client("admin").post("db3", "/ping"), 60, 1)
+        self.assertEqual(Traffic(self.admin, ["db3"], 8086, "reader").count(), self.traffic.written)
+
     def query_as_grafana(self):
         """Grafana itself does not run. This sends a panel's query with the settings of the manual."""
         settings = dict(re.findall(r"(?m)^\| ([\w ]+) \|[^`\n]*`(.+?)`", (ROOT / "docs" / PAGE).read_text()))
@@ -89,10 +109,6 @@ class FirstWeek(kit.SiteTest):
             q="SELECT count(v) FROM counted WHERE time > now() - 1d GROUP BY time(1h)")
         self.assertEqual(sum(row[1] for row in json.loads(body)["results"][0]["series"][0]["values"]),
                          self.traffic.written)
-
-    def feature_level(self, name):
-        return int(self.admin.shell(f'{production.CURL} --user "admin:$(cat admin.secret)" https://{name}:8091/status '
-                                    "-o /dev/null -w '%header{Almanac-Feature-Level}'"))
 
     def supply_the_earlier_release(self):
         """Its version is made up, because a build between releases has the number of the last one."""
@@ -106,7 +122,6 @@ class FirstWeek(kit.SiteTest):
         self.write_checksums()
 
     def roll_back(self):
-        level = self.feature_level("db1")
         self.supply_the_earlier_release()
         self.follow("Steps", slice(1))
         pc.wait_for("the status is OK", lambda: not self.admin.attempt("influxd-ctl status").returncode, 180, 2)
@@ -114,8 +129,11 @@ class FirstWeek(kit.SiteTest):
         self.assertEqual((self.members(), self.ask("placement")["default"]), ([HOSTS, HOSTS], "together"))
         self.traffic.count_and_write()
         self.admin.shell("systemctl is-active influxd-backup.timer")
+        earlier = self.admin.shell("dpkg-deb --fsys-tarfile /root/cluster/release/almanac-meta_*.deb | "
+                                   "tar -xO ./usr/bin/influxd-meta | sha256sum")
         for name in HOSTS.split():
-            self.assertLess(self.feature_level(name), level)
+            self.assertEqual(earlier, self.hosts[name].shell(
+                "sha256sum </proc/$(systemctl show --value -p MainPID influxd-meta)/exe"))
             self.hosts[name].shell("systemctl is-active influxd-gateway")
 
     def uninstall(self):
@@ -128,6 +146,13 @@ class FirstWeek(kit.SiteTest):
             self.assertEqual(host.shell("nft list ruleset; systemctl list-units -q --state=active 'influx*'\n"
                                         "find /usr/bin /usr/local/bin /{etc,usr/lib}/systemd -name 'influx*'"), "")
             host.shell("test -d /var/lib/influxdb/data/telegraf -a -d /var/lib/influxdb/meta/raft")
+            self.assert_remains_are_listed(host)
+
+    def assert_remains_are_listed(self, host):
+        listed = re.findall(r"`(/[^`]+)`", (ROOT / "docs" / PAGE).read_text().partition("| what remains |")[2])
+        found = host.shell(r"find /etc /root /usr/local /var/lib /var/backups -path /var/lib/systemd -prune -o "
+                           r"\( -name '*almanac*' -o -name 'influx*' -o -name '*.secret' \) -prune -print").split()
+        self.assertEqual([path for path in found if not path.startswith(tuple(listed))], [])
 
 
 if __name__ == "__main__":

@@ -24,8 +24,8 @@ EXAMPLES = "/usr/share/almanac/examples"
 CURL = "cd /root/cluster; curl -sS --cacert authority.pem"
 
 #: What the page requires of its hosts. They have no route out, so the packages' dependencies are installed too.
-SETUP = f"""
-{nspawn.INSTALL} openssh-server openssl curl haproxy
+REQUIRED = f"""
+{nspawn.INSTALL} openssh-server
 for package in /packages/*.deb; do
   depends=$(dpkg-deb --field "$package" Depends)
   [ -z "$depends" ] || apt-get -q satisfy -y --no-install-recommends "$depends"
@@ -34,6 +34,8 @@ ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
 cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
 echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts
 """
+#: For tests that use these programs themselves, on any host.
+SETUP = f"{REQUIRED}{nspawn.INSTALL} openssl curl haproxy\n"
 
 #: What Telegraf's package would create.
 TELEGRAF_SETUP = """

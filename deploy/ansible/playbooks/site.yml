@@ -61,6 +61,14 @@
         step: compare
       register: compared
 
+    # Before any node starts, because one that fails to start may need it.
+    - name: Install influx_inspect, if it is next to influxd
+      ansible.builtin.copy:
+        src: "{{ compared.inspector }}"
+        dest: /usr/local/bin/influx_inspect
+        mode: "0755"
+      when: compared.inspector is defined
+
     - name: Start the meta servers
       almanac.cluster.host:
         step: start

@@ -49,7 +49,8 @@ class ActionModule(Step):
     def compare(self) -> Json:
         found = self._call("compare", wanted=self._wanted())
         self._fail_on([problem for service in found.values() for problem in service["problems"]])
-        return found
+        inspector = self.site.program.with_name("influx_inspect")
+        return found | ({"inspector": str(inspector)} if "data" in found and inspector.is_file() else {})
 
     def start(self, service: str) -> None:
         """Installs or starts a node that does not serve the cluster, and therefore needs no maintenance."""

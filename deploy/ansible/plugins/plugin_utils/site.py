@@ -18,7 +18,7 @@ DEFAULTS: Json = {
     "almanac_database": "telegraf", "almanac_gateways": True, "almanac_balancer_port": 0,
     "almanac_certificate_days": 365, "almanac_wait_minutes": 10, "almanac_drain_minutes": 120,
     "almanac_refusal": True, "almanac_restore": "", "almanac_retire": ""}
-HOST_VARIABLES = ("almanac_meta_settings", "almanac_data_settings", "almanac_certificate_names")
+HOST_VARIABLES = ("almanac_meta_settings", "almanac_data_settings", "almanac_certificate_names", "almanac_tie_breaker")
 _PORTS = {"meta": [8091, 8089], "data": [8088, 8086]}
 #: The playbooks rely on these keys.
 _RESERVED = re.compile(r"hostname|(meta\.|http\.|meta\.http-)?bind-address|shards\.debug-(user|password)"
@@ -33,13 +33,17 @@ def _unknown(kind: str, names: Iterable[str], known: list[str]) -> Iterator[str]
             yield f"the inventory has the unknown {kind} {name}; did you mean {closest}?"
 
 
+def _boolean(name: str, value: Any) -> bool:
+    if (text := str(value).lower()) not in ("true", "yes", "false", "no"):
+        raise Failure(f"{name} must be true or false")
+    return text in ("true", "yes")
+
+
 def _typed(name: str, value: Any) -> Any:
     """`-e name=value` and INI files give every value as text."""
     default, text = DEFAULTS[name], str(value)
     if isinstance(default, bool):
-        if text.lower() not in ("true", "yes", "false", "no"):
-            raise Failure(f"{name} must be true or false")
-        return text.lower() in ("true", "yes")
+        return _boolean(name, value)
     if isinstance(default, int):
         if not text.isdecimal() or not 0 < int(text) < 65536:
             raise Failure(f"{name} must be a whole number from 1 to 65535")
@@ -121,6 +125,10 @@ class Site:
         settings = configs.flatten(_plain(given, name))
         fail_on(f"{name} must not set {key}, which the playbooks manage" for key in settings
                 if _RESERVED.fullmatch(key))
+        # An earlier release does not know the key, so it is written only if it is true.
+        if service == "meta" and self._is_tie_breaker(host):
+            if settings.setdefault("meta.tie-breaker", True) is not True:
+                raise Failure(f"{host} has almanac_tie_breaker, so {name} must not set meta.tie-breaker")
         return settings
 
     def certificate_names(self, host: str) -> list[str]:
@@ -152,6 +160,9 @@ class Site:
         names = {"meta": ["almanac-meta", "almanac-ctl"], "data": ["almanac-gateway"] * self.options["gateways"]}
         return names.get(service, [])
 
+    def _is_tie_breaker(self, host: str) -> bool:
+        return _boolean("almanac_tie_breaker", self.variables[host].get("almanac_tie_breaker", False))
+
     def _problems(self, groups: Iterable[str]) -> Iterator[str]:
         yield from _unknown("group", groups, [f"almanac_{service}" for service in SERVICES])
         for service in _PORTS:
@@ -162,6 +173,8 @@ class Site:
                 yield (f"{host!r} is not a DNS name by which the other hosts can reach a host; list it by a name from "
                        "DNS or /etc/hosts, and put its address for SSH into the variable ansible_host")
             yield from _unknown("variable", self.variables[host], [*DEFAULTS, *HOST_VARIABLES])
+            if self._is_tie_breaker(host) and host not in self.groups["meta"]:
+                yield f"{host} has almanac_tie_breaker, but is not in almanac_meta; set it only for a meta server"
 
     def _shared(self, name: str) -> Any:
         values = {_typed(name, given[name]) if name in given else DEFAULTS[name] for given in self.variables.values()}
