@@ -13,6 +13,7 @@ almanac_test(job_advance_test PROGRAM shard_tests
   SOURCES job_advance_test.cc DEPS almanac_server_shards)
 
 add_subdirectory(copies)
+add_subdirectory(disks)
 add_subdirectory(losses)
 add_subdirectory(orders)
 add_subdirectory(verify)

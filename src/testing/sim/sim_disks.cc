@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "server/shards/losses/refill_plan.h"
+#include "server/shards/disks/refill_plan.h"
 
 namespace almanac::testing::sim {
 

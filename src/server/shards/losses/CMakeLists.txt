@@ -1,9 +1,5 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-almanac_library(server_disks SOURCES refill_plan.cc return_watch.cc unseen_copies.cc
-  DEPS almanac_server_census almanac_server_shards)
-almanac_test(refills_test PROGRAM shard_tests
-  SOURCES losses_test.cc DEPS almanac_server_disks almanac_sim_shards LABELS sim)
 almanac_library(server_losses SOURCES loss_rules.cc shard_ledger.cc
   DEPS almanac_server_census almanac_server_shards)
 almanac_test(losses_test PROGRAM shard_tests

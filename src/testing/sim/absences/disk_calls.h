@@ -11,7 +11,7 @@
 #include <string>
 
 #include "server/shards/copies/shard_copies.h"
-#include "server/shards/losses/return_watch.h"
+#include "server/shards/disks/return_watch.h"
 #include "testing/sim/absences/host.h"
 
 namespace almanac::testing::sim::absences {

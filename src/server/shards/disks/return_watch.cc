@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/losses/return_watch.h"
+#include "server/shards/disks/return_watch.h"
 
 #include <algorithm>
 #include <mutex>
@@ -11,8 +11,8 @@
 #include "datanode/marker.h"
 #include "server/census/census.h"
 #include "server/census/copy_review.h"
-#include "server/shards/losses/refill_plan.h"
-#include "server/shards/losses/unseen_copies.h"
+#include "server/shards/disks/refill_plan.h"
+#include "server/shards/disks/unseen_copies.h"
 
 namespace almanac::server {
 namespace {
@@ -192,8 +192,13 @@ void ReturnWatch::ProbeUnseenCopies(const CensusReport& report, const DataNodeRe
     const Status created = env_.calls.create_shard(node.node.tcp_address, shard);
     if (created) continue;
     if (created.error().code != ErrorCode::kInvalid) break;
-    held.changes.push_back(
-        {shard.id, id, StateOfCopy(report, *report.cluster, shard.id, id).reset_in, 1});
+    log::Warn("A data node rejects writes to a copy that has failed to open",
+              {{"addr", node.node.tcp_address}, {"shard", shard.id.value()}});
+    model::CopyChange change{shard.id, id,
+                             StateOfCopy(report, *report.cluster, shard.id, id).reset_in};
+    if (model::ObservationsOf(*report.cluster).notes.Find(shard.id) == nullptr) change.held_at = 1;
+    change.opened = {NewRejection(report, StartOf(*node.reading.value))};
+    held.changes.push_back(std::move(change));
   }
   if (held.changes.empty() || env_.store.Execute(held)) process.probed.merge(probed);
 }

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/losses/refill_plan.h"
+#include "server/shards/disks/refill_plan.h"
 
 #include <algorithm>
 #include <map>

@@ -6,6 +6,8 @@
 // one that was never written. Only an empty write tells the two apart. That write creates a copy
 // that was never written, so it needs evidence that writes fail to reach one.
 //
+// The same write shows that a lost shard only fails to open, so that its repair can end the loss.
+//
 // Layer: server/shards. Pure.
 #pragma once
 
@@ -16,9 +18,9 @@
 
 namespace almanac::server {
 
-/// The newest few shards of the node, up to `last`, that no owner has ever listed, and that failed
-/// writes may have been meant for. `probed` are left out, and count towards the limit. It visits
-/// every shard group only while most of the node's writes fail.
+/// The newest few shards of the node, up to `last`, that are lost or were never listed, and that
+/// failed writes may have been meant for. `probed` are left out, and count towards the limit. It
+/// visits every shard group only while most of the node's writes fail.
 [[nodiscard]] std::vector<datanode::ShardPath> FindUnseenCopies(const CensusReport& report,
                                                                 const DataNodeReport& node,
                                                                 ShardId last,

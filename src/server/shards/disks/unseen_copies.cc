@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/losses/unseen_copies.h"
+#include "server/shards/disks/unseen_copies.h"
 
 #include <algorithm>
 #include <functional>
@@ -78,6 +78,13 @@ std::set<ShardId> TargetsOfFailedWrites(const CensusReport& report,
   return shards;
 }
 
+/// Whether the shard was never seen, or is lost on its own disks and has not been created again.
+bool MayFailToOpen(const model::Cluster& cluster, ShardId shard) {
+  const model::ShardNote* note = model::ObservationsOf(cluster).notes.Find(shard);
+  return note == nullptr || (note->presence == model::ShardPresence::kLost &&
+                             note->modified_at != 0 && note->new_bytes == 0);
+}
+
 }  // namespace
 
 std::vector<datanode::ShardPath> FindUnseenCopies(const CensusReport& report,
@@ -92,8 +99,7 @@ std::vector<datanode::ShardPath> FindUnseenCopies(const CensusReport& report,
     };
     const model::ShardView shard = model::FindShard(cluster, id);
     if (id <= last && !probed.contains(id) && shard && IsKept(*shard.database, *shard.group) &&
-        shard.owners->Contains(node.node.id) &&
-        model::ObservationsOf(cluster).notes.Find(id) == nullptr &&
+        shard.owners->Contains(node.node.id) && MayFailToOpen(cluster, id) &&
         std::ranges::none_of(report.nodes, lists_it)) {
       found.push_back({shard.database->name, shard.policy->name, id});
     }

@@ -5,7 +5,7 @@
 #include "datanode/marker.h"
 #include "model/conditions/evidence.h"
 #include "server/census/job_history.h"
-#include "server/shards/losses/refill_plan.h"
+#include "server/shards/disks/refill_plan.h"
 #include "testing/kits/job_test_kit.h"
 
 namespace almanac::server::job_test {
