@@ -14,6 +14,7 @@
 #include "model/jobs/shard_jobs.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
+#include "server/api/shards/jobs_json.h"
 #include "server/api/shards/workload_json.h"
 #include "server/census/census.h"
 #include "server/fitness/judge.h"
@@ -108,7 +109,9 @@ boost::json::array StatusJobsJson(const model::Cluster& cluster, const JobDriver
   boost::json::array out;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     if (model::HasEnded(job->state)) continue;
-    const JobAdvance advance = AdvanceOf(*job, driver.Transfers(job->id));
+    const JobTransfers transfers = driver.Transfers(job->id);
+    const JobAdvance advance = AdvanceOf(*job, transfers);
+    const boost::json::object whole = JobJson(*job, {}, transfers, /*is_blocked=*/true, WallTime());
     out.push_back(boost::json::object{{"id", job->id.value()},
                                       {"name", job->description},
                                       {"state", std::string(model::Name(job->state))},
@@ -117,6 +120,7 @@ boost::json::array StatusJobsJson(const model::Cluster& cluster, const JobDriver
                                       {"shards-cancelled", job->progress().cancelled},
                                       {"shards_running", advance.running},
                                       {"percent", advance.percent},
+                                      {"wait", whole.at("wait")},
                                       {"shards_total", job->tasks.size()}});
   }
   return out;
