@@ -2310,10 +2310,15 @@ components:
             properties:
               dangerous: {$ref: "#/components/schemas/Dangerous"}
               effects: {type: array, items: {required: [verdict, code, text]}}
+              impact: {type: string, description: What an outage means for clients. Absent without a leader.}
+              errors: {type: array, items: {type: string}, description: The last errors of up to five data nodes that are down.}
         notes:
           type: array
           description: They do not change the verdict.
-          items: {required: [code, text, advice, commands]}
+          items:
+            required: [code, text, advice, commands]
+            properties:
+              statements: {type: array, items: {type: string}, description: InfluxQL that the advice refers to.}
         reported_by: {type: string}
         servers:
           type: array
@@ -2373,6 +2378,7 @@ components:
               shards_done: {type: integer, description: The tasks that have ended with any result.}
               shards-failed: {type: integer, description: Those of `shards_done` that have failed or were refused.}
               shards-cancelled: {type: integer, description: Those of `shards_done` that were cancelled.}
+              wait: {type: [object, "null"], description: As in `GET /jobs`.}
         survives:
           description: How many more may fail without loss of the quorum, or of a shard's last complete replica.
           required: [servers, data_nodes]
