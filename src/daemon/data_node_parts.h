@@ -22,7 +22,7 @@
 #include "server/nodes/data_nodes.h"
 #include "server/shards/copies/file_copies.h"
 #include "server/shards/disks/return_watch.h"
-#include "server/shards/job_driver.h"
+#include "server/shards/driver/job_driver.h"
 #include "server/shards/orders/adoption.h"
 #include "server/shards/orders/shard_moves.h"
 #include "server/shards/verify/delete_watch.h"

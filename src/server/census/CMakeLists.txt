@@ -3,7 +3,7 @@
 almanac_library(server_census
   SOURCES activity_watch.cc catch_up_watch.cc census.cc census_calls.cc census_report.cc disk_identity.cc inventory.cc job_history.cc
           copy_review.cc file_notes.cc shard_review.cc
-          lost_shards.cc missed_writes.cc presence.cc queue_watch.cc unowned_copies.cc usage.cc write_watch.cc
+          shard_notes.cc missed_writes.cc presence.cc queue_watch.cc unowned_copies.cc usage.cc write_watch.cc
   DEPS almanac_datanode almanac_server_announcements almanac_store)
 
 almanac_test(census_test PROGRAM shard_tests

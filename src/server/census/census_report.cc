@@ -10,7 +10,7 @@
 #include "datanode/listing_hash.h"
 #include "datanode/marker.h"
 #include "model/lookups.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 
 namespace almanac::server {
 

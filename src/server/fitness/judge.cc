@@ -13,7 +13,7 @@
 #include "server/census/catch_up_watch.h"
 #include "server/census/copy_review.h"
 #include "server/census/job_history.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/fitness/claims.h"
 
 namespace almanac::server::fitness {

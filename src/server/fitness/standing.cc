@@ -14,7 +14,7 @@
 #include "model/events/event_history.h"
 #include "model/placement/homes.h"
 #include "server/census/copy_review.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 
 namespace almanac::server::fitness {
 namespace {

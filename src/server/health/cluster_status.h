@@ -19,7 +19,7 @@
 #include "server/census/census_report.h"
 #include "server/health/health.h"
 #include "server/leases/querier_rule.h"
-#include "server/shards/delayed_deletion.h"
+#include "server/shards/driver/delayed_deletion.h"
 #include "server/shards/verify/delete_watch.h"
 
 namespace almanac::server {

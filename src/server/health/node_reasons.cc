@@ -16,7 +16,7 @@
 #include "model/conditions/observations.h"
 #include "server/census/catch_up_watch.h"
 #include "server/census/copy_review.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/fitness/readiness.h"
 #include "server/health/capacity_reason.h"
 #include "server/health/losses.h"

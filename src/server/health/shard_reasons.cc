@@ -17,7 +17,7 @@
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "server/census/copy_review.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/fitness/standing.h"
 #include "server/health/losses.h"
 

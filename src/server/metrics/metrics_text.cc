@@ -11,11 +11,11 @@
 #include "model/backups/restores.h"
 #include "model/jobs/shard_jobs.h"
 #include "server/census/census.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/membership/cluster_members.h"
 #include "server/metrics/cluster_metrics.h"
 #include "server/metrics/families.h"
-#include "server/shards/job_driver.h"
+#include "server/shards/driver/job_driver.h"
 #include "server/shards/verify/verifier.h"
 #include "server/watch/deltas.h"
 

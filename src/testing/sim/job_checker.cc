@@ -9,7 +9,7 @@
 #include "model/jobs/copy_records.h"
 #include "model/lookups.h"
 #include "model/placement/placement.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/fitness/judge.h"
 
 namespace almanac::testing::sim {

@@ -10,7 +10,7 @@
 
 #include "model/conditions/evidence.h"
 #include "model/lookups.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/placement/layout_of.h"
 #include "server/shards/orders/job_starter.h"
 #include "testing/sim/sim_disks.h"

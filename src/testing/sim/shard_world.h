@@ -19,7 +19,7 @@
 
 #include "base/random.h"
 #include "server/census/activity_watch.h"
-#include "server/shards/job_driver.h"
+#include "server/shards/driver/job_driver.h"
 #include "server/shards/verify/verifier.h"
 #include "testing/sim/event_queue.h"
 #include "testing/sim/sim_data_node.h"

@@ -9,8 +9,8 @@
 #include "base/go/go_time.h"
 #include "model/jobs/move_tasks.h"
 #include "model/lookups.h"
-#include "server/shards/job_advance.h"
-#include "server/shards/task_gates.h"
+#include "server/shards/driver/job_advance.h"
+#include "server/shards/driver/task_gates.h"
 
 namespace almanac::server {
 namespace {

@@ -16,7 +16,7 @@
 #include <boost/json.hpp>
 
 #include "server/census/census_report.h"
-#include "server/shards/job_transfers.h"
+#include "server/shards/driver/job_transfers.h"
 #include "server/shards/orders/job_starter.h"
 
 namespace almanac::server {

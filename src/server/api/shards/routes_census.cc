@@ -23,7 +23,7 @@
 #include "server/api/routes.h"
 #include "server/api/shards/workload_json.h"
 #include "server/census/census.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/fitness/standing.h"
 
 namespace almanac::server::routes {

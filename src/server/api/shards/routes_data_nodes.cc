@@ -13,7 +13,7 @@
 #include "server/api/routes.h"
 #include "server/api/shards/orphaned_shards.h"
 #include "server/census/census.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/maintenance/querier_wait.h"
 
 namespace almanac::server::routes {

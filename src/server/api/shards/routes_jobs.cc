@@ -12,7 +12,7 @@
 #include "server/api/shards/job_parameters.h"
 #include "server/api/shards/jobs_json.h"
 #include "server/census/census.h"
-#include "server/shards/job_driver.h"
+#include "server/shards/driver/job_driver.h"
 #include "server/shards/orders/self_healer.h"
 #include "store/execute_and_wait.h"
 

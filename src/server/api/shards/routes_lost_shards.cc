@@ -17,7 +17,7 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 
 namespace almanac::server::routes {
 namespace {

@@ -17,7 +17,7 @@
 #include "server/api/shards/job_parameters.h"
 #include "server/api/shards/jobs_json.h"
 #include "server/placement/capacity.h"
-#include "server/shards/job_driver.h"
+#include "server/shards/driver/job_driver.h"
 #include "store/execute_and_wait.h"
 
 namespace almanac::server::routes {

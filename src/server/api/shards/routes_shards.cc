@@ -13,7 +13,7 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/census/census.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/fitness/standing.h"
 
 namespace almanac::server::routes {

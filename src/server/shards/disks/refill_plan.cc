@@ -14,7 +14,7 @@
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "server/census/job_history.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/fitness/judge.h"
 
 namespace almanac::server {

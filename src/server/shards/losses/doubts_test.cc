@@ -14,7 +14,7 @@
 #include "datanode/marker.h"
 #include "model/apply/apply.h"
 #include "server/census/copy_review.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/fitness/readiness.h"
 #include "server/fitness/standing.h"
 #include "server/shards/losses/shard_ledger.h"

@@ -11,7 +11,7 @@
 #include "datanode/copy_signs.h"
 #include "model/lookups.h"
 #include "server/census/copy_review.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 
 namespace almanac::server {
 namespace {

@@ -16,7 +16,7 @@
 #include "model/commands.h"
 #include "model/conditions/observations.h"
 #include "server/census/copy_review.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/fitness/standing.h"
 #include "server/shards/losses/shard_ledger.h"
 

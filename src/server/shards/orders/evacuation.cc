@@ -15,7 +15,7 @@
 #include "model/placement/placement.h"
 #include "server/census/census.h"
 #include "server/census/copy_review.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/fitness/claims.h"
 #include "server/shards/orders/holdings.h"
 #include "server/shards/orders/settled_census.h"

@@ -22,7 +22,7 @@
 #include "server/placement/planner.h"
 #include "server/placement/recent_rebalances.h"
 #include "server/shards/disks/refill_plan.h"
-#include "server/shards/job_driver.h"
+#include "server/shards/driver/job_driver.h"
 #include "server/shards/orders/plan_warnings.h"
 #include "server/shards/orders/settled_census.h"
 #include "server/shards/orders/stray_tasks.h"

@@ -9,7 +9,7 @@
 #include "model/conditions/evidence.h"
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/fitness/standing.h"
 
 namespace almanac::server {

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "model/lookups.h"
-#include "server/shards/task_gates.h"
+#include "server/shards/driver/task_gates.h"
 
 namespace almanac::server {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/planted.h"
 #include "base/text/quantities.h"
 #include "model/jobs/copy_records.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "server/placement/capacity.h"
 #include "server/placement/room.h"
 #include "server/shards/steps/step_replay.h"

@@ -13,7 +13,7 @@
 #include "server/census/activity.h"
 #include "server/census/copy_review.h"
 #include "server/census/disk_identity.h"
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 
 namespace almanac::server {
 namespace {

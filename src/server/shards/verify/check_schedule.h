@@ -17,8 +17,8 @@
 
 #include "base/clock.h"
 #include "server/census/census_report.h"
+#include "server/shards/losses/loss_watch.h"
 #include "server/shards/replica_check.h"
-#include "server/shards/verify/loss_watch.h"
 
 namespace almanac::server {
 

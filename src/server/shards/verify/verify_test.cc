@@ -9,8 +9,8 @@
 
 #include <gtest/gtest.h>
 
+#include "server/shards/losses/loss_watch.h"
 #include "server/shards/verify/backlog.h"
-#include "server/shards/verify/loss_watch.h"
 
 namespace almanac::server {
 namespace {

@@ -17,7 +17,7 @@
 #include <string>
 #include <utility>
 
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 #include "testing/sim/absences/client.h"
 
 namespace almanac::testing::sim::absences {

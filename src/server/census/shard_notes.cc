@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/census/lost_shards.h"
+#include "server/census/shard_notes.h"
 
 #include "datanode/data_node_rpc.h"
 #include "model/conditions/observations.h"

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/job_driver.h"
+#include "server/shards/driver/job_driver.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -4,7 +4,7 @@
 // The part of the driver that keeps the counts of job_transfers.h.
 #include <algorithm>
 
-#include "server/shards/job_driver.h"
+#include "server/shards/driver/job_driver.h"
 
 namespace almanac::server {
 namespace {

@@ -5,7 +5,7 @@
 // that has the most.
 #include "model/conditions/observation_commands.h"
 #include "model/lookups.h"
-#include "server/shards/best_donor.h"
+#include "server/shards/driver/best_donor.h"
 #include "testing/kits/job_test_kit.h"
 
 namespace almanac::server::job_test {

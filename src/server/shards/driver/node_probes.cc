@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/node_probes.h"
+#include "server/shards/driver/node_probes.h"
 
 #include <algorithm>
 #include <utility>

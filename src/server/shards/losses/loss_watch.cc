@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/verify/loss_watch.h"
+#include "server/shards/losses/loss_watch.h"
 
 #include <algorithm>
 #include <utility>

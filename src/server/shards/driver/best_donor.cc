@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/best_donor.h"
+#include "server/shards/driver/best_donor.h"
 
 #include <algorithm>
 #include <limits>

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/task_gates.h"
+#include "server/shards/driver/task_gates.h"
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/shards/job_driver.h"
+#include "server/shards/driver/job_driver.h"
 
 namespace almanac::server {
 namespace {

@@ -14,8 +14,8 @@
 #include <utility>
 
 #include "config/config.h"
-#include "server/shards/job_verdicts.h"
-#include "server/shards/node_probes.h"
+#include "server/shards/driver/job_verdicts.h"
+#include "server/shards/driver/node_probes.h"
 
 namespace almanac::server {
 

@@ -23,11 +23,11 @@
 #include "base/os/thread.h"
 #include "config/config.h"
 #include "model/jobs/shard_jobs.h"
-#include "server/shards/delayed_deletion.h"
-#include "server/shards/job_measurements.h"
-#include "server/shards/job_transfers.h"
-#include "server/shards/shard_io.h"
-#include "server/shards/task_gates.h"
+#include "server/shards/driver/delayed_deletion.h"
+#include "server/shards/driver/job_measurements.h"
+#include "server/shards/driver/job_transfers.h"
+#include "server/shards/driver/shard_io.h"
+#include "server/shards/driver/task_gates.h"
 
 namespace almanac::server {
 

@@ -14,7 +14,7 @@
 #include "base/clock.h"
 #include "base/transfer_estimate.h"
 #include "model/jobs/shard_jobs.h"
-#include "server/shards/job_transfers.h"
+#include "server/shards/driver/job_transfers.h"
 
 namespace almanac::server {
 

@@ -7,7 +7,7 @@
 #include <variant>
 
 #include "base/log.h"
-#include "server/shards/job_driver.h"
+#include "server/shards/driver/job_driver.h"
 
 namespace almanac::server {
 namespace {

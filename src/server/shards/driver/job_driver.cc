@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Scheduling: which tasks get a worker, and when.
-#include "server/shards/job_driver.h"
+#include "server/shards/driver/job_driver.h"
 
 #include <algorithm>
 
@@ -15,8 +15,8 @@
 #include "model/lookups.h"
 #include "model/placement/placement.h"
 #include "server/census/census_report.h"
+#include "server/shards/driver/sweep.h"
 #include "server/shards/removal_window.h"
-#include "server/shards/sweep.h"
 
 namespace almanac::server {
 namespace {

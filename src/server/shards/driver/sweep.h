@@ -10,7 +10,7 @@
 #include "model/cluster.h"
 #include "model/jobs/shard_commands.h"
 #include "server/census/census_report.h"
-#include "server/shards/node_probes.h"
+#include "server/shards/driver/node_probes.h"
 
 namespace almanac::server {
 

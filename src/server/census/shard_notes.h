@@ -1,8 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds the shards that have lost all copies, from the replicated record of each shard
-// (model::ShardNote).
+// Reads the replicated notes on shards (model::ShardNote). server/shards/losses decides them.
 //
 // Layer: server/census. Pure.
 #pragma once

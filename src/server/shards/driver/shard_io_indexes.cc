@@ -7,8 +7,8 @@
 #include "datanode/throttle.h"
 #include "model/lookups.h"
 #include "server/census/census_report.h"
+#include "server/shards/driver/shard_io.h"
 #include "server/shards/removal_window.h"
-#include "server/shards/shard_io.h"
 
 namespace almanac::server {
 namespace {

@@ -14,7 +14,7 @@
 #include <stop_token>
 #include <vector>
 
-#include "server/shards/node_probes.h"
+#include "server/shards/driver/node_probes.h"
 #include "server/shards/replica_check.h"
 
 namespace almanac::server {

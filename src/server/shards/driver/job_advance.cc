@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/job_advance.h"
+#include "server/shards/driver/job_advance.h"
 
 #include <algorithm>
 #include <array>

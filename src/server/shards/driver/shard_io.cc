@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-#include "server/shards/shard_io.h"
+#include "server/shards/driver/shard_io.h"
 
 #include <utility>
 
@@ -11,7 +11,7 @@
 #include "model/lookups.h"
 #include "server/fitness/judge.h"
 #include "server/placement/capacity.h"
-#include "server/shards/best_donor.h"
+#include "server/shards/driver/best_donor.h"
 #include "server/shards/removal_window.h"
 
 namespace almanac::server {
