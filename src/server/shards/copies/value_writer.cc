@@ -9,9 +9,10 @@
 namespace almanac::server::copies {
 namespace {
 
-// The size of one request.
-constexpr std::uint64_t kWritePointsMax = 5000;
-constexpr std::size_t kWriteBytesMax = 4 * kWriteBytes;
+// The size of one request. Only one that has grown reaches the maximums.
+constexpr std::uint64_t kWritePoints = 5000;
+constexpr std::uint64_t kWritePointsMax = 2 * kWritePoints;
+constexpr std::size_t kWriteBytesMax = 8 * kWriteBytes;
 /// A request is in memory as points, as a record, and as the bytes to send.
 constexpr std::size_t kCopiesOfWrite = 3;
 /// A grown request may take this part of the time between two checks for deletes.
@@ -22,8 +23,8 @@ constexpr int kWritesPerRecheck = 4;
 bool FillsWrite(const Operation& operation, std::size_t points, std::size_t bytes,
                 std::size_t bytes_max) {
   const std::uint64_t rate = operation.shared.written_values.units_per_second();
-  const std::uint64_t points_max =
-      rate == 0 ? kWritePointsMax : std::min(kWritePointsMax, rate / 8 + 1);
+  std::uint64_t points_max = bytes_max > kWriteBytes ? kWritePointsMax : kWritePoints;
+  if (rate != 0) points_max = std::min(points_max, rate / 8 + 1);
   return points >= points_max || bytes >= bytes_max;
 }
 

@@ -57,7 +57,7 @@ TEST_F(MergeWrites, ConnectionsDoNotGrowWithFieldsOrRequests) {
 
 TEST_F(MergeWrites, RequestsGrowOnlyWhileTheyAreQuick) {
   MergeFields(24);
-  EXPECT_EQ(writes_, 5);
+  EXPECT_EQ(writes_, 4);
   write_time_ = std::chrono::milliseconds(300);
   MergeFields(24);
   EXPECT_EQ(writes_, 12);
