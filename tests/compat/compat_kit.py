@@ -15,8 +15,7 @@ import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
 import released  # noqa: E402
 
-RELEASES = (released.FIRST, released.LEVEL_4, released.LEVEL_5, released.LEVEL_6, released.LEVEL_7, released.LEVEL_8,
-            released.LEVEL_9, released.LEVEL_10)
+RELEASES = released.ALL
 #: The recorded leases outlast every test.
 SETTINGS = {**harness.QUICK, "lease-duration": "100h", "snapshot-log-bytes": 65536}
 

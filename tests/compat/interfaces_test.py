@@ -97,5 +97,9 @@ class InterfacesOfLevel10Test(InterfacesTest):
     release = released.LEVEL_10
 
 
+class InterfacesOfLevel11Test(InterfacesTest):
+    release = released.LEVEL_11
+
+
 if __name__ == "__main__":
     harness.main()

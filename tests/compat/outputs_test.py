@@ -64,6 +64,9 @@ class ReleasesTest(unittest.TestCase):
     def test_level_10(self):
         self.compare(released.LEVEL_10)
 
+    def test_level_11(self):
+        self.compare(released.LEVEL_11)
+
 
 class ShapesTest(unittest.TestCase):
     def test_each_kind_of_break_in_json_is_reported(self):

@@ -19,6 +19,7 @@ from compat_kit import (RELEASES, SETTINGS, call_every_function, compile_client,
 import command_ids
 import offered
 import record_disks
+import record_doubts
 import record_jobs
 import record_moves
 import record_notes
@@ -187,6 +188,8 @@ def main():
             write_json(release, "runners.json", record_runners.record(out))
         if release not in RELEASES[:RELEASES.index(released.LEVEL_10)]:
             write_json(release, "turns.json", record_turns.record(out))
+        if release not in RELEASES[:RELEASES.index(released.LEVEL_11)]:
+            write_json(release, "doubts.json", record_doubts.record(out))
         with tarfile.open(fixture(release, "files.tar.xz"), "w:xz") as archive:
             for folder in sorted(out.iterdir()):
                 archive.add(folder, folder.name)

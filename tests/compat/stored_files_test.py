@@ -11,6 +11,8 @@ import wire
 
 #: `recover` and `import` skip ids that the old cluster may have used.
 ID_COUNTERS = ("MaxNodeID", "MaxShardGroupID", "MaxShardID")
+#: A leader measures these keys of a job in its memory, so no release stores them.
+JOB_METERS = ("bytes-advanced", "bytes-per-second", "transfer-seconds-left")
 
 
 def without(state, *keys):
@@ -38,7 +40,7 @@ class ServerCase(unittest.TestCase):
     def assert_contains(self, actual, expected, place):
         """Today's responses may have further keys."""
         if isinstance(expected, dict):
-            for key, value in expected.items():
+            for key, value in without(expected, *JOB_METERS).items():
                 self.assert_contains(actual.get(key), value, f"{place}.{key}")
         elif isinstance(expected, list):
             for number, pair in enumerate(zip(actual, expected, strict=True)):
@@ -154,6 +156,10 @@ class StoredFilesOfLevel10Test(StoredFilesTest):
     release = released.LEVEL_10
 
 
+class StoredFilesOfLevel11Test(StoredFilesTest):
+    release = released.LEVEL_11
+
+
 class JobsAndRolesTest(ServerCase):
     release = released.LEVEL_4
 
@@ -196,6 +202,10 @@ class JobsAndRestoresOfLevel9Test(JobsAndRolesTest):
 
 class JobsAndRestoresOfLevel10Test(JobsAndRolesTest):
     release = released.LEVEL_10
+
+
+class JobsAndRestoresOfLevel11Test(JobsAndRolesTest):
+    release = released.LEVEL_11
 
 
 class ShardNotesTest(ServerCase):
@@ -249,6 +259,10 @@ class ShardNotesOfLevel10Test(ShardNotesTest):
     release = released.LEVEL_10
 
 
+class ShardNotesOfLevel11Test(ShardNotesTest):
+    release = released.LEVEL_11
+
+
 class DisksAndPlacementTest(ServerCase):
     """No data node runs, so the server knows these facts only from the release's files."""
 
@@ -299,6 +313,10 @@ class DisksAndPlacementOfLevel10Test(DisksAndPlacementTest):
     release = released.LEVEL_10
 
 
+class DisksAndPlacementOfLevel11Test(DisksAndPlacementTest):
+    release = released.LEVEL_11
+
+
 class DatabaseMovesTest(ServerCase):
     """The log finishes a move that is half done in the snapshot, cancels a second, and leaves a third paused."""
 
@@ -322,6 +340,10 @@ class DatabaseMovesOfLevel9Test(DatabaseMovesTest):
 
 class DatabaseMovesOfLevel10Test(DatabaseMovesTest):
     release = released.LEVEL_10
+
+
+class DatabaseMovesOfLevel11Test(DatabaseMovesTest):
+    release = released.LEVEL_11
 
 
 class QueryRunnersTest(ServerCase):
@@ -350,9 +372,41 @@ class QueryRunnersOfLevel10Test(QueryRunnersTest):
     release = released.LEVEL_10
 
 
+class QueryRunnersOfLevel11Test(QueryRunnersTest):
+    release = released.LEVEL_11
+
+
 class RestartsAndExpiryTest(QueryRunnersTest):
     release = released.LEVEL_10
     name = "turns"
+
+
+class RestartsAndExpiryOfLevel11Test(RestartsAndExpiryTest):
+    release = released.LEVEL_11
+
+
+class DoubtsTest(ServerCase):
+    """No data node runs, so the server knows these facts only from the release's files."""
+
+    release = released.LEVEL_11
+
+    def assert_doubts_are_whole(self, name):
+        expected = recorded(self.release, "doubts.json")
+        self.place(name)
+        for _ in range(2):
+            self.start_and_expect(expected["responses"])
+            status = self.node.get_json("/cluster-status?refresh=true", timeout=30)
+            commands = {reason["code"]: reason["commands"] for reason in status["reasons"]}
+            self.assertEqual(commands["handoff-dropped"],
+                             [f"influxd-ctl entropy repair {shard}" for shard in expected["dropped-handoff"]])
+            self.assertIn("copy-joining", [note["code"] for note in status["notes"]])
+            self.restart_at_the_supported_level()
+
+    def test_log(self):
+        self.assert_doubts_are_whole("doubts_in_log")
+
+    def test_snapshot(self):
+        self.assert_doubts_are_whole("doubts_in_snapshot")
 
 
 if __name__ == "__main__":

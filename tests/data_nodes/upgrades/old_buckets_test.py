@@ -63,5 +63,9 @@ class BucketOfLevel10(BucketOfLevel8):
     release = released.LEVEL_10
 
 
+class BucketOfLevel11(BucketOfLevel8):
+    release = released.LEVEL_11
+
+
 if __name__ == "__main__":
     bucket_kit.main()

@@ -73,5 +73,9 @@ class ToolOfLevel10(ToolOfLevel5):
     release = released.LEVEL_10
 
 
+class ToolOfLevel11(ToolOfLevel5):
+    release = released.LEVEL_11
+
+
 if __name__ == "__main__":
     scenario.main()

@@ -136,6 +136,10 @@ class MovesOfLevel10(MovesOfLevel4):
     release, level = released.LEVEL_10, 10
 
 
+class MovesOfLevel11(MovesOfLevel4):
+    release, level = released.LEVEL_11, 11
+
+
 class Rebalances(UpgradeCase):
     def test_a_rolling_upgrade_in_the_middle_of_a_rebalance(self):
         """The old job ends shard by shard. The next one moves the databases as a whole."""
@@ -266,6 +270,10 @@ class RefillsOfLevel10(Refills):
     release = released.LEVEL_10
 
 
+class RefillsOfLevel11(Refills):
+    release = released.LEVEL_11
+
+
 class Restores(UpgradeCase):
     """The servers and the tool of the release make the backup, and begin the restore."""
 
@@ -356,6 +364,10 @@ class RestoresOfLevel9(Restores):
 
 class RestoresOfLevel10(Restores):
     release, level = released.LEVEL_10, 10
+
+
+class RestoresOfLevel11(Restores):
+    release, level = released.LEVEL_11, 11
 
 
 class LostShards(UpgradeCase):
