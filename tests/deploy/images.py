@@ -12,7 +12,7 @@ from kit import data_node
 
 META = "docker.io/library/almanac-meta"
 #: The chart's, a newer one, the manifests', and that of the reference's chart.
-META_TAGS = ("0.8.0", "next", "latest", "1.8.11-c1.2.0-meta")
+META_TAGS = ("0.9.0", "next", "latest", "1.8.11-c1.2.0-meta")
 DATA = "docker.io/chengshiwen/influxdb:1.8.11-c1.2.0-data"
 PAUSE = "localhost/pause:latest"
 
