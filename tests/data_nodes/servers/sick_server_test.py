@@ -118,6 +118,22 @@ class WrongClock(SickServer):
             set_clock(server, SIX_MINUTES)
         self.await_recovery(sick)
 
+    def test_a_tie_breaker_leads_only_while_the_other_clocks_are_ahead(self):
+        *sick, far = self.begin(wrong_clocks=2)
+        far.stop()
+        far.settings["tie-breaker"] = True
+        far.start()
+        for server in reversed(sick):
+            set_clock(server, SIX_MINUTES)
+        self.await_recovery(sick)
+        term = far.state()["raft_term"]
+        with self.assertRaises(pc.ClusterError):
+            pc.wait_for("another election", lambda: far.state()["raft_term"] != term, pc.Exactly(8), 0.5)
+        set_clock(sick[1], 0)
+        pc.wait_for("the sound server takes over", lambda: set(self.places()) == {sick[1].http}, 60, 0.3)
+        self.assertIn("tie-breaker", self.cluster.ctl("status", "-v", bind=sick[1].http).stdout)
+        self.assertNotIn("raft peer refused", sick[1].tail(10**8))
+
     def test_it_yields_to_servers_that_have_just_started_while_no_data_node_responds(self):
         sick, *others = self.begin(wrong_clocks=1)
         for process in self.cluster.data + others:
