@@ -64,7 +64,7 @@ PARTS = [
     Part("hosts", "release", "production|rebuild|gateway_hosts"),
     Part("refusal", "release", "refusal_(cuts|faults)"),
     Part("ansible-used-hosts", "release", "ansible_used_hosts"),
-    Part("first-week", "release", "first_week|client_only"),
+    Part("first-week", "release", "first_week|host_outage|client_only"),
     Part("ansible", "release", "ansible|collection"),
     Part("packages", "release", "image|systemd|deploy|compose|fetch_content"),
     Part("long", "release"),
