@@ -58,14 +58,16 @@ x-data: &data
   <<: *container
   image: ${ALMANAC_DATA_IMAGE:-docker.io/chengshiwen/influxdb:1.8.11-c1.2.0-data}
   # The script removes the files that a power cut has left empty. See docs/power_cuts.md.
-  entrypoint: [/bin/sh, -c, 'trap "exit 143" TERM; bash /run/repair.sh; exec "$$0" "$$@"',
+  entrypoint: [/run/tools/ld.so, --library-path, /run/tools, /run/tools/bash, /run/setup/start.sh, run, /run/tools,
                /usr/bin/influxd, run, -config, /dev/null]
   # To open a repaired index, the node deletes a nonexistent file here, which fails on a read-only file system.
   working_dir: /tmp
   stop_grace_period: 60s
   tmpfs: [/tmp]
+  depends_on:
+    tools: {condition: service_completed_successfully}
   healthcheck:
-    test: [CMD, curl, --fail, --silent, "http://localhost:8086/ping"]
+    test: [CMD, /run/tools/ld.so, --library-path, /run/tools, /run/tools/bash, /run/setup/start.sh, ping]
     interval: 5s
     timeout: 5s
     retries: 3
@@ -90,20 +92,29 @@ services:
       <<: *environment
       INFLUXDB_HOSTNAME: meta-3
     volumes: ["meta-3:/var/lib/influxdb/meta"]
+  # Supplies the programs for the repair and the health check, because the data nodes' image may have no shell.
+  tools:
+    <<: *container
+    restart: "no"
+    # The owner of a new volume.
+    user: "0:0"
+    network_mode: none
+    entrypoint: [/bin/bash, /run/setup/start.sh, supply, /run/tools]
+    volumes: ["tools:/run/tools", "./helm/almanac/files:/run/setup:ro,z"]
   data-1:
     <<: *data
     environment:
       <<: *data-environment
       INFLUXDB_HOSTNAME: data-1
     ports: ["127.0.0.1:8086:8086"]
-    volumes: ["data-1:/var/lib/influxdb", "./helm/almanac/files/repair.sh:/run/repair.sh:ro,z"]
+    volumes: ["data-1:/var/lib/influxdb", "tools:/run/tools:ro", "./helm/almanac/files:/run/setup:ro,z"]
   data-2:
     <<: *data
     environment:
       <<: *data-environment
       INFLUXDB_HOSTNAME: data-2
     ports: ["127.0.0.1:8186:8086"]
-    volumes: ["data-2:/var/lib/influxdb", "./helm/almanac/files/repair.sh:/run/repair.sh:ro,z"]
+    volumes: ["data-2:/var/lib/influxdb", "tools:/run/tools:ro", "./helm/almanac/files:/run/setup:ro,z"]
   # Creates the first admin and adds the data nodes. It then idles, because `up --wait` fails if a container exits.
   setup:
     <<: *container
@@ -134,3 +145,4 @@ volumes:
   meta-3:
   data-1:
   data-2:
+  tools:

@@ -85,7 +85,7 @@ class Rendered(unittest.TestCase):
         self.assertRegex(objects["ConfigMap", source["name"]]["data"][source["key"]],
                          r"^(x-meta-[012]\.x-meta\.\w+\.svc:8091,?){3}$")
         self.assertEqual(render(*on, "meta.replicas=5")["StatefulSet", "x-data"], render(*on)["StatefulSet", "x-data"])
-        self.assertEqual([container["name"] for container in pod["initContainers"]], ["hosts", "zone"])
+        self.assertEqual([container["name"] for container in pod["initContainers"]], ["tools", "hosts", "zone"])
         self.assertEqual(objects["NetworkPolicy", "x-data"]["spec"]["ingress"][1],
                          {"ports": [{"port": 8086}, {"port": 8090}]})
         self.assertEqual(render(*on, "gateway.resources=null"), render(*on))

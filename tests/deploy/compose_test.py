@@ -57,6 +57,9 @@ class Compose(unittest.TestCase):
         for name in self.engine.call("ps", "--filter=health=starting", "--format={{.Names}}").split():
             subprocess.run([*self.engine.command, "healthcheck", "run", name], capture_output=True, check=False)
 
+    def in_second_node(self, script):
+        self.engine.call("exec", "almanac-data-2-1", *kit.SUPPLIED_BASH, "-c", script)
+
     def test_one_command_gives_a_cluster_that_takes_writes_and_keeps_them(self):
         first, second = (kit.Client(f"127.0.0.1:{port}", "admin", PASSWORD) for port in (8086, 8186))
         with contextlib.ExitStack() as stack:
@@ -67,11 +70,13 @@ class Compose(unittest.TestCase):
             first.write_points()
             self.assertEqual(kit.Client(first.address).post("/query", q="SHOW DATABASES")[0], 401)
             # As after a power cut. Without the repair script, the node would not start again.
-            self.engine.call("exec", "almanac-data-2-1", "truncate", "-s0", "/var/lib/influxdb/meta/client.json")
+            self.in_second_node(": >/var/lib/influxdb/meta/client.json")
+            self.engine.call("restart", "almanac-data-2-1")
+            pc.wait_for("the node starts again", lambda: pc.request(second.address, "GET", "/ping")[0] == 204, 60, 1)
             self.compose("down")
             self.compose("up", "--detach", "--wait")
             self.assertEqual([first.count(), second.count()], [100, 100])
-            self.engine.call("exec", "almanac-data-2-1", "test", "-w", "/proc/1/cwd")  # A repaired index needs that.
+            self.in_second_node("test -w /proc/1/cwd")  # A repaired index needs that.
             self.put_gateways_in_and_take_them_out(first, second)
 
     def put_gateways_in_and_take_them_out(self, first, second):

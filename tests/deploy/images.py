@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The images of the Kubernetes node. All share the layers of Almanac's image, so that one import is enough."""
+"""The images of the Kubernetes node. All but one share the layers of Almanac's image, so that one import is enough."""
 import hashlib
 import io
 import json
@@ -8,12 +8,13 @@ import os
 import shutil
 import tarfile
 
-from kit import data_node
+from kit import bare_layer, data_node
 
 META = "docker.io/library/almanac-meta"
 #: The chart's, a newer one, the manifests', and that of the reference's chart.
 META_TAGS = ("0.9.0", "next", "latest", "1.8.11-c1.2.0-meta")
 DATA = "docker.io/chengshiwen/influxdb:1.8.11-c1.2.0-data"
+WITHOUT_SHELL = "localhost/influxd:latest"
 PAUSE = "localhost/pause:latest"
 
 
@@ -44,15 +45,16 @@ def write(path, others):
         meta, = json.load(archive.extractfile("manifest.json"))
         base = json.load(archive.extractfile(meta["Config"]))
     with tarfile.open(path, "a") as archive:
-        def derive(tag, layers, **settings):
-            digests = base["rootfs"]["diff_ids"] + ["sha256:" + layer for layer in layers]
+        def derive(tag, layers, is_bare=False, **settings):
+            digests = ([] if is_bare else base["rootfs"]["diff_ids"]) + ["sha256:" + layer for layer in layers]
             config = {**base, "history": [], "rootfs": {"type": "layers", "diff_ids": digests},
                       "config": {"Env": base["config"]["Env"], **settings}}
             return {"Config": add(archive, json.dumps(config).encode()), "RepoTags": [tag],
-                    "Layers": meta["Layers"] + layers}
+                    "Layers": ([] if is_bare else meta["Layers"]) + layers}
         with_programs = {DATA: {"influxd": data_node.real_program().path}, **others}
         manifest = json.dumps([{**meta, "RepoTags": [f"{META}:{tag}" for tag in META_TAGS]},
                                derive(PAUSE, [], Entrypoint=["/bin/sleep", "infinity"]),
+                               derive(WITHOUT_SHELL, [add(archive, bare_layer())], is_bare=True),
                                *(derive(tag, [add(archive, layer_of(programs))], Volumes={"/var/lib/influxdb": {}})
                                  for tag, programs in with_programs.items())]).encode()
         member = tarfile.TarInfo("manifest.json")   # The last file of a name counts.

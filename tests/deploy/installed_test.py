@@ -143,7 +143,7 @@ class Released(release.Case):
 
 
 class LastReleased(Released):
-    commit, version = released.LEVEL_10, "0.7.0"
+    commit, version = released.LEVEL_11, "0.8.0"
     is_together = True
 
 

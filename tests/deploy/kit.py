@@ -1,11 +1,14 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """What the tests of the chart and of the Compose file share: tools, a data node's image, and requests to data nodes."""
+import io
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
+import tarfile
 import tempfile
 import unittest
 import urllib.parse
@@ -24,6 +27,8 @@ DEPLOY = TESTS.parent / "deploy"
 #: Where scripts/setup installs the tools that Debian 12 lacks.
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
 PATH = f"{CACHE}/almanac-kubernetes/bin:{CACHE}/almanac-containerd:{os.environ['PATH']}"
+#: Runs Bash in a data node's container.
+SUPPLIED_BASH = ("/run/tools/ld.so", "--library-path", "/run/tools", "/run/tools/bash")
 
 
 def tool(name):
@@ -40,19 +45,25 @@ def run(*command, timeout=300, **options):
     return done.stdout
 
 
-def wrap_data_node(engine, tag):
-    """Stands in for the reference's public image: root, with bash, curl, /usr/bin/influxd and an empty volume."""
+def bare_layer(*others):
+    """A tar archive with only /usr/bin/influxd, the other programs, and their libraries."""
     program = data_node.real_program()
     if not program:
         raise unittest.SkipTest(f"needs {data_node.VARIABLE}")
+    linked = subprocess.run(["ldd", program.path, *others], capture_output=True, text=True, check=False).stdout
+    layer = io.BytesIO()
+    with tarfile.open(fileobj=layer, mode="w", dereference=True) as files:
+        files.add(program.path, "usr/bin/influxd")
+        for path in {*others, *re.findall(r"(/\S+) \(0x", linked)}:
+            files.add(path)
+    return layer.getvalue()
+
+
+def wrap_data_node(engine, tag):
+    """Like the reference's public image, it runs as root and has an empty volume. It has no shell."""
     with tempfile.TemporaryDirectory() as context:
-        shutil.copy(program.path, context + "/influxd")
-        Path(context, "Containerfile").write_text(f"""FROM scratch
-            COPY --from={podman.IMAGE} / /
-            COPY influxd /usr/bin/
-            RUN rm -r /var/lib/influxdb /usr/bin/influxd-* /etc/influxdb/*
-            VOLUME /var/lib/influxdb
-            """)
+        Path(context, "layer.tar").write_bytes(bare_layer("/bin/sleep"))  # For compose.gateways.yaml.
+        Path(context, "Containerfile").write_text("FROM scratch\nADD layer.tar /\nVOLUME /var/lib/influxdb\n")
         engine.call("build", "--network=host", "--pull=never", "--layers=false", *podman.LIMITS, "-t", tag, context)
 
 

@@ -13,7 +13,9 @@ SCRIPT = Path(__file__).resolve().parents[2] / "deploy/helm/almanac/files/repair
 FIRST_LOG = "L0-00000001.tsl"
 
 
-class Repair(unittest.TestCase):
+class Case(unittest.TestCase):
+    command = [SCRIPT, "node.conf"]
+
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix='a "b" \\ [*] é ')))
         self.variables = {"INFLUXDB_META_DIR": f"{self.root}/meta", "INFLUXDB_DATA_DIR": f"{self.root}/data"}
@@ -37,7 +39,7 @@ class Repair(unittest.TestCase):
         def contents():
             return {path: path.read_bytes() for path in self.root.rglob("*") if path.is_file()}
         kept = {path: content for path, content in contents().items() if path not in paths}
-        log = subprocess.run([SCRIPT, "node.conf"], env={"PATH": f"{self.root}/bin:/usr/bin:/bin", **self.variables},
+        log = subprocess.run(self.command, env={"PATH": f"{self.root}/bin:/usr/bin:/bin", **self.variables},
                              capture_output=True, encoding="utf-8", timeout=60, check=True).stderr
         self.assertEqual(contents(), kept)
         self.assertEqual(log.count(": removed "), len(paths), log)
@@ -45,6 +47,8 @@ class Repair(unittest.TestCase):
             self.assertIn(f"removed {path},", log)
         return log
 
+
+class Rules:
     def test_it_removes_files_that_are_empty_or_all_zero(self):
         for content in (b"", bytes(70000)):
             self.assert_removes(self.partition(manifest=content), self.put("meta/client.json", content))
@@ -85,6 +89,18 @@ class Repair(unittest.TestCase):
             self.assertIn("stop the data node first", self.assert_removes())
         self.assert_removes(*blank)
 
+
+class InAContainer(Rules, Case):
+    """start.sh runs the script with only the programs that it has supplied."""
+
+    @classmethod
+    def setUpClass(cls):
+        folder, start = cls.enterClassContext(tempfile.TemporaryDirectory()), SCRIPT.with_name("start.sh")
+        subprocess.run([start, "supply", folder], timeout=60, check=True)
+        cls.command = [f"{folder}/ld.so", "--library-path", folder, f"{folder}/bash", start, "run", folder, "true"]
+
+
+class OnAHost(Rules, Case):
     def test_a_file_that_cannot_be_read_or_removed_stays_and_prevents_no_start(self):
         self.partition()
         for name in ("tr", "rm"):

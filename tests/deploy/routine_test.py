@@ -9,6 +9,7 @@ import secrets
 import time
 
 import images
+import kit
 import release
 import sandbox
 from release import CHART, certificate_files, host, steps
@@ -111,16 +112,29 @@ class Routine(release.Case):
         self.assert_nothing_lost(3)
 
     def test_files_that_a_power_cut_has_emptied(self):
-        self.helm("install", *release.HASTY, "data.env.INFLUXDB_DATA_INDEX_VERSION=tsi1")
+        """The image has no shell. First only the node's process restarts, which runs no init container."""
+        def empty(files):
+            self.kubectl("exec", "db-data-1", "-c", "join", "--", "sh", "-ec",
+                         f"cd /var/lib/influxdb; truncate -s0 {files}")
+
+        def assert_repaired():
+            def log():
+                return self.kubectl("logs", "db-data-1", "-c", "data")
+            self.until("the index is repaired", lambda: "removed /var/lib/influxdb/data/db/" in log(), 300)
+            self.until("the pod is ready", lambda: len(self.cluster.ready("db-data")) == 2, 300)
+            self.assert_points(1)
+            self.assertNotIn("Failed to open shard", log())
+
+        self.helm("install", *release.HASTY, "data.env.INFLUXDB_DATA_INDEX_VERSION=tsi1",
+                  f"data.image={images.WITHOUT_SHELL}")
         self.client().write_points()
-        self.kubectl("exec", "db-data-1", "-c", "data", "--", "sh", "-ec",
-                     "cd /var/lib/influxdb; truncate -s0 meta/client.json data/*/*/*/index/*/MANIFEST")
+        empty("data/*/*/*/index/*/MANIFEST")
+        self.kubectl("exec", "db-data-1", "-c", "data", "--", *kit.SUPPLIED_BASH, "-c", "kill 1")
+        assert_repaired()
+        empty("meta/client.json data/*/*/*/index/*/MANIFEST")
         self.kubectl("delete", "pod", "db-data-1")
-        self.until("the pod is ready", lambda: len(self.cluster.ready("db-data")) == 2, 300)
-        log = self.kubectl("logs", "db-data-1", "-c", "data")
-        self.assertIn("removed /var/lib/influxdb/data/db/", log)
-        self.assertNotIn("Failed to open shard", log)
-        self.assert_points(1)
+        assert_repaired()
+        self.assertNotIn("FailedPreStopHook", self.kubectl("get", "events"))
         self.assertEqual(json.loads(self.ctl("jobs", "-o", "json"))["jobs"], [], "nothing had to be refilled")
 
     def replace_a_volume(self):

@@ -32,9 +32,16 @@
       {{- if .Values.zones.enabled }}
       serviceAccountName: {{ .Release.Name }}-data
       {{- end }}
-      {{- if or .Values.zones.enabled $gateway.enabled }}
       initContainers:
-      {{- end }}
+        # Supplies the programs for the repair and for the stop delay, because the data node's image may have no shell.
+        - name: tools
+          {{- include "almanac.container" .Values.meta | nindent 10 }}
+          command: [/bin/bash, /run/setup/start.sh, supply, /run/tools]
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+          volumeMounts:
+            - {name: setup, mountPath: /run/setup, readOnly: true}
+            - {name: tools, mountPath: /run/tools}
       {{- if $gateway.enabled }}
         # A data node advertises the name that it binds. For the node alone, this file maps that name to loopback, which
         # leaves port 8088 of the pod's address to the gateway.
@@ -70,7 +77,7 @@
         - name: data
           {{- include "almanac.container" .Values.data | nindent 10 }}
           # The script removes the files that a power cut has left empty. An init container would miss a restart.
-          command: [/bin/sh, -c, 'trap "exit 143" TERM; bash /run/setup/repair.sh; exec "$0" "$@"',
+          command: [/run/tools/ld.so, --library-path, /run/tools, /run/tools/bash, /run/setup/start.sh, run, /run/tools,
                     /usr/bin/influxd, run, -config, /dev/null]
           # To open a repaired index, the node deletes a nonexistent file here, which fails on a read-only file system.
           workingDir: /tmp
@@ -88,11 +95,12 @@
             timeoutSeconds: 5
           lifecycle:
             preStop:
-              exec: {command: [/bin/sleep, "{{ $delay }}"]}
+              exec: {command: [/run/tools/ld.so, --library-path, /run/tools, /run/tools/sleep, "{{ $delay }}"]}
           resources: {{ toJson .Values.data.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/influxdb}
             - {name: tmp, mountPath: /tmp}
+            - {name: tools, mountPath: /run/tools, readOnly: true}
             - {name: setup, mountPath: /run/setup, readOnly: true}
             {{- include "almanac.tlsMount" . | nindent 12 }}
         {{- if $gateway.enabled }}
@@ -153,6 +161,7 @@
             {{- include "almanac.tlsMount" . | nindent 12 }}
       volumes:
         - {name: tmp, emptyDir: {}}
+        - {name: tools, emptyDir: {}}
         {{- if $gateway.enabled }}
         - {name: hosts, emptyDir: {}}
         {{- end }}

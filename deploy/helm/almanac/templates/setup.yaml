@@ -33,6 +33,8 @@ data:
   meta-servers: {{ join "," $servers | quote }}
   repair.sh: |
     {{- .Files.Get "files/repair.sh" | nindent 4 }}
+  start.sh: |
+    {{- .Files.Get "files/start.sh" | nindent 4 }}
   setup.sh: |
     {{- .Files.Get "files/setup.sh" | nindent 4 }}
 ---

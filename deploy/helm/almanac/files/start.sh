@@ -1,0 +1,52 @@
+#!/bin/bash
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+#
+# Starts a data node of the chart or of the Compose file, whose image may have nothing but influxd.
+#
+#   supply FOLDER          in Almanac's image: copies Bash and the programs below, with their libraries and their loader
+#   run FOLDER COMMAND...  in the node's image: runs repair.sh with those programs, and then becomes COMMAND
+#   ping                   in the node's image: succeeds if the node responds
+#
+# In any image, a supplied program runs as: FOLDER/ld.so --library-path FOLDER FOLDER/PROGRAM
+folder=${2:-}
+programs=(bash grep rm sleep tr wc)
+
+supply() {
+  local paths libraries
+  set -eo pipefail
+  # Compose repeats this step while nodes use the files.
+  [[ ! -f $folder/complete || $(<"$folder/complete") != "${programs[*]}" ]] || return 0
+  mapfile -t paths < <(type -P "${programs[@]}")
+  mapfile -t libraries < <(ldd "${paths[@]}" | sed -n 's|^\s[^/]*\(/\S*\) (0x.*|\1|p' | sort -u)
+  cp --remove-destination "${paths[@]}" "${libraries[@]}" "$folder"
+  mv "$folder"/ld-* "$folder/ld.so"
+  "$folder/ld.so" --library-path "$folder" "$folder/bash" -c :
+  # After a power cut, Docker restarts a node without this step.
+  sync "$folder"/* "$folder"
+  echo "${programs[*]}" >"$folder/complete"
+}
+
+# shellcheck disable=SC1091,SC2123,SC2317
+repair() (
+  PATH=/nonexistent
+  command_not_found_handle() { exec "$folder/ld.so" --library-path "$folder" "$folder/$1" "${@:2}"; }
+  source "${0%/*}/repair.sh"
+)
+
+ping() {
+  local status
+  exec 3<>/dev/tcp/127.0.0.1/8086 && printf 'GET /ping HTTP/1.0\r\n\r\n' >&3 && read -rt 5 _ status _ <&3 &&
+    [[ $status == 204 ]]
+}
+
+case ${1:-}:$folder in
+  ping:) ping ;;
+  supply:/*) supply ;;
+  run:/*)
+    trap 'exit 143' TERM  # PID 1 ignores a signal that has no handler.
+    repair
+    exec "${@:3}"
+    ;;
+  *) echo "usage: start.sh supply FOLDER | run FOLDER COMMAND... | ping" >&2; exit 2 ;;
+esac
