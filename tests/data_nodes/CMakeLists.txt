@@ -86,6 +86,8 @@ almanac_scenario(real_nodes_power_cut_xfs_test power_cut_test 1800 "real-nodes;l
 # The fake cannot count a range of time.
 almanac_scenario(real_nodes_busy_moves_test busy_moves_test 3600 "real-nodes;long" --nodes real BelowHalfTheRate DuringTheRounds)
 almanac_scenario(real_nodes_large_moves_test busy_moves_test 3600 "real-nodes;long" --nodes real LikeTenGigabytes)
+almanac_scenario(real_nodes_joining_test joining_test 1800 "real-nodes;long" --nodes real)
+almanac_scenario(real_nodes_earlier_copies_test earlier_copies_test 400 "real-nodes;long" --nodes real)
 almanac_data_node_test(deletes_test 900 long)
 almanac_data_node_test(hung_delete_test 1200 long)
 almanac_data_node_test(job_routes_test 120)
