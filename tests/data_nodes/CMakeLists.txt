@@ -133,6 +133,9 @@ almanac_data_node_test(restore_single_node_test 300)
 almanac_data_node_test(stale_restore_test 120)
 
 # servers/
+almanac_scenario(site_kit_test distance_test 120 "cluster;long" Kit)
+almanac_scenario(fake_nodes_distance_test distance_test 300 "cluster;long" --nodes fake Costs)
+almanac_scenario(real_nodes_distance_test distance_test 300 "real-nodes;long" --nodes real Costs)
 almanac_data_node_test(early_expiry_test 400 long)
 almanac_data_node_test(rebuild_mishaps_test 400 long)
 almanac_data_node_test(sick_machine_test 900 long)
@@ -186,6 +189,7 @@ almanac_gateway_test(real_nodes_gateways_test gateways_test 400 "real-nodes;long
 foreach(name answers_test moving_answers_test)
   almanac_gateway_test(real_nodes_gateway_${name} ${name} 2400 "real-nodes;long" BehindGateways --nodes real)
 endforeach()
+almanac_gateway_test(real_nodes_sites_test sites_test 1500 "real-nodes;long" --nodes real)
 almanac_gateway_test(real_nodes_returns_test returns_test 1800 "real-nodes;long" --nodes real)
 almanac_gateway_test(real_nodes_doubts_test doubts_test 900 "real-nodes;long" --nodes real)
 almanac_gateway_test(real_nodes_unfit_nodes_test unfit_nodes_test 1200 "real-nodes;long" --nodes real)
