@@ -221,6 +221,13 @@ class ShardRules {
     if (had_points || ((had_files || is_inherited) && !HasGoneUnlisted(copy.state))) {
       return Open(copy, copy.node.may_have_restarted || is_inherited ? kUnopened : kVanished);
     }
+    // The listing can precede the first statistics of its process.
+    if (const Doubt* open = FindDoubt(copy.state, kUnopened);
+        open != nullptr && open->started == 0 && copy.node.statistics != nullptr) {
+      Doubt doubt = *open;
+      doubt.started = StartOf(*copy.node.statistics);
+      ChangeCause(copy, doubt, kUnopened);
+    }
     // A repair that has left the copy unlisted must not close its doubt later.
     const model::ShardJob* repair = model::FindJob(then, proofs_.repair);
     if (repair == nullptr || !model::HasEnded(repair->state)) return;

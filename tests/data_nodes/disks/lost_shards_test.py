@@ -100,14 +100,30 @@ class LostShards(job_kit.JobCase):
         self.assertTrue(good.exists())
         self.assert_stays_lost()
 
-    def test_an_only_copy_that_is_created_again_at_once_is_lost_until_its_files_are_put_back(self):
-        node = self.begin_noted()
+    def lose_under_writes(self, node):
+        """Returns the function that puts the files back."""
         self.cluster.let_the_leader_see()
         homes = [home for part in ("data", "wal") if (home := Path(node.root, part, DATABASE, "rp/1")).exists()]
         saved = {home: Path(node.root, f"saved{number}") for number, home in enumerate(homes)}
         self.write_before_any_listing(node, lambda: [home.rename(saved[home]) for home in homes])
         self.wait_lost()
-        disk_kit.restart(node, lambda: [(shutil.rmtree(home), saved[home].rename(home)) for home in homes])
+        return lambda: [(shutil.rmtree(home), saved[home].rename(home)) for home in homes]
+
+    def test_only_files_from_before_a_loss_end_it_under_writes(self):
+        node = self.begin_noted()
+        node.flush_shard(1)
+        put_back = self.lose_under_writes(node)
+        self.write(node, range(1000, 20000))
+        node.flush_shard(1)
+        disk_kit.restart(node)
+        self.assert_stays_lost()
+        self.write_before_any_listing(node, put_back)
+        self.wait_ok()
+        self.assertEqual(node.count(DATABASE), 1001)
+
+    def test_an_only_copy_that_is_created_again_at_once_is_lost_until_its_log_is_put_back(self):
+        node = self.begin_noted()
+        disk_kit.restart(node, self.lose_under_writes(node))
         self.wait_ok()
         self.assertEqual(node.count(DATABASE), 1000)
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Shard jobs, restores and copy-shard across an upgrade. scripts/build_released builds the older programs."""
 import json
+import os
+import shutil
 import time
 
 import disk_kit
@@ -371,6 +373,23 @@ class RestoresOfLevel11(Restores):
 
 
 class LostShards(UpgradeCase):
+    def test_a_loss_that_level_11_has_recorded_lasts_until_the_files_return(self):
+        source, _ = self.begin_with(released.LEVEL_11, 1)
+        self.cluster.let_the_leader_see()
+        self.cluster.wait_shard_noted(1)
+        saved = {home: os.path.join(source.root, part + "-saved") for part in ("data", "wal")
+                 if os.path.exists(home := os.path.join(source.root, part, DATABASE))}
+        disk_kit.restart(source, lambda: [os.rename(home, saved[home]) for home in saved])
+        wait_status(self.cluster, "the loss", lambda found: "shards-lost" in codes(found), 60)
+        self.upgrade(self.cluster.nodes[0])
+        source.write(DATABASE, lines(range(1000, 5000)))
+        disk_kit.restart(source)
+        self.cluster.let_the_leader_see()
+        wait_status(self.cluster, "only the loss", lambda found: codes(found) == {"shards-lost"}, 60)
+        disk_kit.restart(source, lambda: [(shutil.rmtree(home), os.rename(saved[home], home)) for home in saved])
+        wait_status(self.cluster, "the return", lambda found: found["verdict"] == "ok", 60)
+        self.assertEqual(numbers_on(source), list(range(1000)))
+
     def test_a_shard_that_the_older_release_noted_is_missed_after_the_upgrade(self):
         """The disk has no marker yet, so only the older leader's note says that the shard had points."""
         source, _ = self.begin_with(released.LEVEL_6, 1)

@@ -9,16 +9,53 @@
 #include <vector>
 #include "base/log.h"
 #include "datanode/marker.h"
+#include "datanode/shard_stream.h"
+#include "model/jobs/shard_jobs.h"
+#include "model/lookups.h"
 #include "server/census/census.h"
 #include "server/census/copy_review.h"
+#include "server/census/shard_notes.h"
 #include "server/shards/disks/refill_plan.h"
 #include "server/shards/disks/unseen_copies.h"
+#include "server/shards/losses/loss_rules.h"
 
 namespace almanac::server {
 namespace {
 
 /// The pause after a marker or a refill job has failed, as on a full disk or at the limit of jobs.
 constexpr std::chrono::seconds kReturnRetryPause{5};
+/// For one copy and process. Each check flushes the copy.
+constexpr int kFileCheckAttempts = 3;
+/// For one node, so that the checks do not hold up the markers of other nodes.
+constexpr int kFileChecksPerReview = 8;
+
+Result<bool> HasFileFrom(const datanode::Client& client, const std::string& address,
+                         const datanode::ShardPath& shard, WallTime time) {
+  const auto first_after = [&](std::int64_t since) -> Result<datanode::ShardFile> {
+    const auto stream = datanode::ShardStream::Open(client, address, shard,
+                                                    {.since = since,
+                                                     .proves_flush = false,
+                                                     .flush_patience = Duration::zero(),
+                                                     .confirms_end = false});
+    if (!stream) return tl::unexpected(stream.error());
+    const auto next = (*stream)->Next();
+    if (!next) return tl::unexpected(next.error());
+    const std::optional<datanode::ShardFile>& file = *next;
+    if (!file) return Fail(ErrorCode::kUnavailable, "the node has sent no file");
+    return *file;
+  };
+  // A stream rounds its times to seconds, but selects its files exactly.
+  constexpr std::int64_t kRounding = 500'000'000;
+  const auto first = first_after(0);
+  if (!first) return tl::unexpected(first.error());
+  if (first->modified_ns <= time.unix_nanos - kRounding) return true;
+  if (first->modified_ns - kRounding > time.unix_nanos) return false;
+  const auto newer = first_after(time.unix_nanos);
+  if (!newer) return tl::unexpected(newer.error());
+  if (newer->name == first->name) return false;
+  // A compaction between the two streams would also change the first name.
+  return first_after(0).map([&](const auto& again) { return again.name == first->name; });
+}
 
 }  // namespace
 
@@ -28,7 +65,8 @@ DiskCalls DiskCalls::Through(const datanode::Client& client) {
           [client](const std::string& address, ShardId marker) {
             return client.EnsureRemoved(address, marker);
           },
-          std::bind_front(&datanode::Client::CreateShard, client)};
+          std::bind_front(&datanode::Client::CreateShard, client),
+          std::bind_front(HasFileFrom, client)};
 }
 
 void ReturnWatch::Tick() {
@@ -63,7 +101,15 @@ void ReturnWatch::Review() {
   if (has_changed) static_cast<void>(env_.census.Refresh());
   Refill();
   ReadStatistics();
-  for (const DataNodeReport& node : report->nodes) ProbeUnseenCopies(*report, node);
+  std::vector<ShardId> lost = LostShards(*report->cluster);
+  if (!lost.empty()) {
+    const auto busy = model::BusyShards(model::JobsOf(*report->cluster));
+    std::erase_if(lost, [&](ShardId shard) { return busy.contains(shard); });
+  }
+  for (const DataNodeReport& node : report->nodes) {
+    ProbeUnseenCopies(*report, node);
+    FindReturnedFiles(*report, node, lost);
+  }
 }
 
 datanode::Observed<datanode::NodeStatistics> ReturnWatch::StatisticsOf(const DataNodeReport& node,
@@ -201,6 +247,38 @@ void ReturnWatch::ProbeUnseenCopies(const CensusReport& report, const DataNodeRe
     held.changes.push_back(std::move(change));
   }
   if (held.changes.empty() || env_.store.Execute(held)) process.probed.merge(probed);
+}
+
+void ReturnWatch::FindReturnedFiles(const CensusReport& report, const DataNodeReport& node,
+                                    const std::vector<ShardId>& lost) {
+  if (node.uploaded_at > env_.clock.Now() - kReturnRetryPause) return;
+  const auto may_have_restarted = [&] {
+    return env_.census.AbsenceSince(node) >= Certainty::kSuspected;
+  };
+  int checks = 0;
+  for (const ShardId id : lost) {
+    const model::ShardNote& note = *model::ObservationsOf(*report.cluster).notes.Find(id);
+    if (!MayHoldLostFiles(report, node, note)) continue;
+    int& attempts = ProcessOf(node).file_checks[id];
+    if (attempts >= kFileCheckAttempts) continue;
+    if (++checks > kFileChecksPerReview || may_have_restarted()) return;
+    const model::ShardView shard = model::FindShard(*report.cluster, id);
+    const Result<bool> is_older = env_.calls.has_file_from(
+        node.node.tcp_address, {shard.database->name, shard.policy->name, id},
+        WallTime{note.modified_at});
+    ++attempts;
+    if (!is_older || may_have_restarted()) return;
+    const auto cluster = env_.store.cluster();
+    const model::ShardNote* current = model::ObservationsOf(*cluster).notes.Find(id);
+    if (!*is_older) {
+      attempts = kFileCheckAttempts;
+    } else if (current != nullptr && current->presence == note.presence &&
+               current->modified_at == note.modified_at) {
+      model::NoteShards found;
+      found.notes.push_back(NoteOfOlderFile(*current, *node.listing->Find(id)));
+      if (!env_.store.Execute(found)) return;
+    }
+  }
 }
 
 Status ReturnWatch::RenewMarker(NodeId id) {

@@ -13,6 +13,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include <cstdint>
 #include <functional>
@@ -34,6 +35,9 @@ struct DiskCalls {
   std::function<Result<std::uint64_t>(const std::string&, std::uint64_t epoch)> measure_marker;
   std::function<Status(const std::string&, ShardId)> remove;
   std::function<Status(const std::string&, const datanode::ShardPath&)> create_shard;
+  /// Whether the copy's first TSM file was modified at that time or before. It flushes the copy.
+  std::function<Result<bool>(const std::string&, const datanode::ShardPath&, WallTime)>
+      has_file_from;
 
   [[nodiscard]] static DiskCalls Through(const datanode::Client& client);
 };
@@ -78,6 +82,7 @@ class ReturnWatch {
     /// open.
     ShardId last_shard{};
     std::set<ShardId> probed{};
+    std::map<ShardId, int> file_checks{};  ///< The attempts that FindReturnedFiles() has used up.
     bool has_shown_marker = false;
     bool is_marked = false;  ///< A new marker was created since this process started.
     /// The epoch of the last attempt to mark the disk, so that a retry creates the same marker.
@@ -100,6 +105,9 @@ class ReturnWatch {
   void ReadStatistics();
   /// See unseen_copies.h. It probes a copy once for each process.
   void ProbeUnseenCopies(const CensusReport& report, const DataNodeReport& node);
+  /// Ends the loss of each shard whose earlier files the node has loaded, and written to since.
+  void FindReturnedFiles(const CensusReport& report, const DataNodeReport& node,
+                         const std::vector<ShardId>& lost);
   /// Returns whether it has recorded a change of the node's disk.
   [[nodiscard]] bool IdentifyAndMarkDisk(const DataNodeReport& node);
   [[nodiscard]] Status Mark(const DataNodeReport& node, const DiskFinding& found, Process& process);

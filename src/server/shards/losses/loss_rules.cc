@@ -20,6 +20,9 @@ using datanode::kBytesWithoutAPointMax;
 using model::DoubtCause;
 using model::ShardPresence;
 
+/// As the time in a lost shard's note, it lets no file pass for a lost one.
+constexpr std::int64_t kBeforeAnyFile = 1;
+
 /// What is known of one owner's copy.
 struct OwnedCopy {
   const DataNodeReport& node;
@@ -32,6 +35,9 @@ struct OwnedCopy {
 
   [[nodiscard]] bool is_witness() const { return is_current && !is_displaced; }
   [[nodiscard]] bool lists_points() const { return listed != nullptr && listed->has_points(); }
+  [[nodiscard]] const datanode::ShardCounters* counters() const {
+    return node.reading.value ? node.reading.value->Find(committed.shard) : nullptr;
+  }
   /// The start of the present process by its own clock, or 0 if that is unknown.
   [[nodiscard]] std::int64_t started() const {
     return node.reading.value ? StartOf(*node.reading.value) : 0;
@@ -183,31 +189,41 @@ class LossRules {
 
   /// A log's size proves nothing, because a flush that no listing has seen may have replaced it.
   [[nodiscard]] std::uint64_t LeastSizeOfLostFiles() const {
-    const model::Doubt* doubt = FindDoubt(copies_.front().reviewed, DoubtCause::kUnopened);
-    if (copies_.size() == 1 && doubt != nullptr && doubt->bytes > 0) return doubt->bytes;
+    for (const model::Doubt& doubt : copies_.front().reviewed.doubts) {
+      if (copies_.size() == 1 && ConcernsEarlierPoints(doubt.cause) && doubt.bytes > 0) {
+        return doubt.bytes;
+      }
+    }
     const bool had_files = std::ranges::any_of(copies_, [this](const OwnedCopy& copy) {
       return HistoryOfFiles(cluster_, copy.node.node.id, note_.shard).has_had_files;
     });
     return had_files ? note_.bytes / 2 : 0;
   }
 
-  /// Raises the note's time to the owners' starts and markers, which use the same clocks as their
-  /// files. RuleOut() must follow for each copy that writes have created again.
+  /// Raises the note's time to one at which no write had created the shard again. The starts and
+  /// the markers of the processes that ran without it give such times, by the clocks of their
+  /// files.
   void AdvanceTime() {
     for (const OwnedCopy& copy : copies_) {
-      if (!copy.is_witness()) continue;
+      for (const model::CopyState* state : {&copy.committed, &copy.reviewed}) {
+        for (const model::Doubt& doubt : state->doubts) {
+          if (!ConcernsEarlierPoints(doubt.cause)) continue;
+          note_.modified_at = std::max(note_.modified_at, doubt.started);
+        }
+      }
+      if (!copy.is_witness() || copy.lists_points()) continue;
       note_.modified_at = std::max(note_.modified_at, copy.started());
-      if (copy.lists_points()) continue;
       for (const ListedCopy& marker : copy.node.listing->markers) {
         note_.modified_at = std::max(note_.modified_at, marker.modified_at);
       }
     }
   }
 
-  /// Keeps a copy that lacks the lost points from passing for them later, whatever its clock shows.
-  void RuleOut(const ListedCopy& listed) {
-    if (listed.modified_at > 0) {
-      note_.modified_at = std::min(note_.modified_at, listed.modified_at - 1);
+  /// Keeps a copy that lacks the lost points from passing for them later. If it looks older than
+  /// the loss, as it can with a wrong clock, no age proves anything any more.
+  void RuleOut(const ListedCopy& listed, bool may_have_older_files) {
+    if (may_have_older_files || listed.modified_at <= note_.modified_at) {
+      note_.modified_at = kBeforeAnyFile;
     }
     if (listed.bytes / 2 > note_.new_bytes || note_.new_bytes <= kBytesWithoutAPointMax) {
       note_.new_bytes = listed.bytes;
@@ -221,12 +237,17 @@ class LossRules {
       return;
     }
     note_.bytes = std::max(2 * LeastSizeOfLostFiles(), kBytesWithoutAPointMax + 1);
-    note_.modified_at = std::max<std::int64_t>(note_.modified_at, 1);
+    note_.modified_at = std::max(note_.modified_at, kBeforeAnyFile);
     note_.new_bytes = 0;
     AdvanceTime();
     for (const OwnedCopy& copy : copies_) {
-      if (copy.lists_points()) RuleOut(*copy.listed);
+      // A replica may have lost its points long before the last one did.
+      if (copies_.size() > 1 && copy.lists_points() &&
+          FindDoubt(copy.reviewed, DoubtCause::kUnopened) == nullptr) {
+        RuleOut(*copy.listed, copy.counters() == nullptr || copy.counters()->files > 0);
+      }
     }
+    ReviewReturn();
   }
 
   [[nodiscard]] bool IsOlderThanLoss(const OwnedCopy& copy) const {
@@ -237,11 +258,10 @@ class LossRules {
   /// A process that fails to open a copy rejects all its writes. So whatever the next process has
   /// loaded from its disk is older than the loss, even if writes have reached it since.
   [[nodiscard]] bool WasRepaired(const OwnedCopy& copy) const {
-    if (FindRejection(copy.committed) == nullptr || note_.new_bytes > kBytesWithoutAPointMax ||
-        !copy.node.reading.value) {
+    if (FindRejection(copy.committed) == nullptr || note_.new_bytes > kBytesWithoutAPointMax) {
       return false;
     }
-    const datanode::ShardCounters* counters = copy.node.reading.value->Find(note_.shard);
+    const datanode::ShardCounters* counters = copy.counters();
     return counters != nullptr && !WasReopened(*counters) &&
            (HasReplayedLog(*counters) || (counters->files > 0 && counters->fields_created == 0));
   }
@@ -259,20 +279,19 @@ class LossRules {
   void ReviewReturn() {
     if (All(&OwnedCopy::is_displaced)) note_.modified_at = 0;
     if (note_.modified_at == 0) return;
+    // The loss may have been recorded before the owners' starts were known.
+    if (note_.new_bytes <= kBytesWithoutAPointMax && All(&OwnedCopy::is_current)) AdvanceTime();
     if (std::ranges::any_of(copies_, [this](const OwnedCopy& copy) { return HasReturned(copy); })) {
       return NoteWritten();
     }
-    std::vector<const ListedCopy*> later;
     for (const OwnedCopy& copy : copies_) {
       // A copy with an open rejection still awaits the statistics that decide.
       if (copy.is_current && copy.lists_points() && FindRejection(copy.reviewed) == nullptr &&
           (copy.is_displaced || !IsOlderThanLoss(copy))) {
-        later.push_back(copy.listed);
+        const model::NodeDisk* disk = model::DisksOf(cluster_).Find(copy.node.node.id);
+        RuleOut(*copy.listed, copy.is_displaced && disk->may_hold_deleted_points());
       }
     }
-    // The loss may have been recorded before the owners' starts were known.
-    if (note_.new_bytes <= kBytesWithoutAPointMax && All(&OwnedCopy::is_current)) AdvanceTime();
-    for (const ListedCopy* listed : later) RuleOut(*listed);
   }
 
   const model::Cluster& cluster_;
@@ -286,6 +305,35 @@ class LossRules {
 model::ShardNote ReviewLoss(const model::Cluster& cluster, const CensusReport& report,
                             const model::Shard& shard, model::ShardNote note, OtherHolders others) {
   return LossRules(cluster, report, shard, std::move(note)).Run(others);
+}
+
+bool MayHoldLostFiles(const CensusReport& report, const DataNodeReport& node,
+                      const model::ShardNote& note) {
+  if (note.presence != ShardPresence::kLost || note.modified_at <= kBeforeAnyFile ||
+      note.new_bytes <= kBytesWithoutAPointMax || !node.is_listed() || node.is_starting ||
+      !node.reading.value || IsDisplaced(*report.cluster, node, note.shard) ||
+      HasStartedWithoutFiles(report, note.shard, node.node.id)) {
+    return false;
+  }
+  const model::ShardView shard = model::FindShard(*report.cluster, note.shard);
+  const ListedCopy* listed = node.listing->Find(note.shard);
+  const datanode::ShardCounters* counters = node.reading.value->Find(note.shard);
+  return shard && shard.owners->Contains(node.node.id) && listed != nullptr &&
+         listed->has_points() && listed->modified_at > note.modified_at && counters != nullptr &&
+         counters->files > 0;
+}
+
+model::ShardNote NoteOfOlderFile(model::ShardNote note, const ListedCopy& copy) {
+  if (copy.bytes < note.bytes / 2) {
+    // Other files are missing, and later writes must not make up for their size.
+    note.modified_at = kBeforeAnyFile;
+    return note;
+  }
+  note.presence = ShardPresence::kWritten;
+  note.bytes = copy.bytes;
+  note.modified_at = copy.modified_at;
+  note.new_bytes = 0;
+  return note;
 }
 
 }  // namespace almanac::server

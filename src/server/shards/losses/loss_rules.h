@@ -34,4 +34,11 @@ struct OtherHolders {
                                           const model::Shard& shard, model::ShardNote note,
                                           OtherHolders others);
 
+/// Whether the node's copy of a lost shard has files whose age a later write hides from the
+/// listing. Only a stream shows that age, and this copy is safe to flush for one.
+[[nodiscard]] bool MayHoldLostFiles(const CensusReport& report, const DataNodeReport& node,
+                                    const model::ShardNote& note);
+/// The note after the stream of such a copy has shown a file from the note's time or before.
+[[nodiscard]] model::ShardNote NoteOfOlderFile(model::ShardNote note, const ListedCopy& copy);
+
 }  // namespace almanac::server

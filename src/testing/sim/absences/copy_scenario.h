@@ -152,7 +152,8 @@ class CopyScenario {
     Settle();
     checker_.Expect(checker_.IsLost(kLostShard), host(2), "has lost a shard unnoticed");
     if (!fails_to_open) UseLostShard(owners);
-    Note("the files return");
+    takes_writes = takes_writes || (saved.at(&host(2)).files.any() && Chance(0.7));
+    Note(takes_writes ? "the files return under writes" : "the files return");
     Restart(owners, [&] {
       for (Host* owner : owners) owner->disk.copies[kLostShard] = saved.at(owner);
     });

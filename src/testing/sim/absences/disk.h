@@ -32,6 +32,7 @@ struct Copy {
   Opening opened = Opening::kWhole;  ///< Set it while the node is stopped.
   WallTime modified{};
   datanode::ShardCounters counters{};
+  WallTime first_flushed{};         ///< The earliest time that its first file can have.
   std::uint64_t deleted_bytes = 0;  ///< Deleted points count in their files until a compaction.
   std::uint64_t doubled_bytes = 0;  ///< The log that the node has found counts twice until a flush.
 
@@ -49,6 +50,7 @@ struct Copy {
   }
   void Flush() {
     if (opened != Opening::kWhole) return;
+    if (files.none()) first_flushed = modified;
     files |= std::exchange(log, {});
     doubled_bytes = 0;
   }

@@ -36,6 +36,14 @@ inline server::DiskCalls CallsTo(std::deque<Host>& hosts) {
               if (disk->copies[shard.id].opened != Opening::kFails) return {};
               return Fail(ErrorCode::kInvalid, "the copy failed to open");
             });
+          },
+          [reach](const std::string& address, const datanode::ShardPath& shard, WallTime time) {
+            return reach(address).map([&](Disk* disk) {
+              if (!disk->copies.contains(shard.id)) return false;
+              Copy& copy = disk->copies.at(shard.id);
+              copy.Flush();
+              return copy.file_bytes() > 0 && copy.first_flushed.unix_nanos <= time.unix_nanos;
+            });
           }};
 }
 
