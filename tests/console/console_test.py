@@ -208,6 +208,7 @@ class Console(unittest.TestCase):
             server, _, dead = cluster.nodes
             host = "127.0.0.3"
             dead.http, dead.raft = (address.replace(pc.LOOPBACK, host) for address in (dead.http, dead.raft))
+            dead.settings = {**dead.settings, "tie-breaker": True}
             (first,) = cluster.form().join_data(1)
             (second,) = cluster.join_data(1, data_node.Settings(host=host))
             fill(cluster, "few", 2, 1)
@@ -217,6 +218,8 @@ class Console(unittest.TestCase):
                 page.click(".tabs a", "Shard map")
                 page.wait("the largest first", lambda: page.texts("a.chip") == ["many / rp", "few / rp"])
                 page.click(".tabs a", "Overview")
+                page.wait_text(META, dead.http, "follower, tie-breaker")
+                self.assertRegex(cluster.ctl("status").stdout, rf"{dead.http} +up +follower, tie-breaker")
                 dead.pause()
                 second.pause()
                 page.wait_text(".reason", f"Host {host} has not responded for", "can still query", dead.http,

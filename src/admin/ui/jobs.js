@@ -38,12 +38,14 @@ const TASK_FILTERS = {
 /** @type {(job: Job) => number} A leader of an older release counts only finished tasks. */
 const percentOf = (job) => job.percent || Math.floor(100 * job['shards-done'] / (job.shards || 1));
 
-/** @type {(job: Job) => Child} A known wait, or else the longer of the two estimates, as influxd-ctl shows it. */
+/** @type {(job: Job) => Child} A known wait, and the longer of the two estimates, as influxd-ctl shows them. */
 const timeLeft = (job) => {
-  if (job.wait) {
-    return h('div', {}, `waiting for ${job.wait.cause === 'grace' ? 'move-grace' : 'a safe deletion'}, ${span(job.wait['seconds-left'])} left`);
-  }
   const [whole, transfers] = [job['seconds-left'], job['transfer-seconds-left'] || 0];
+  if (job.wait) {
+    const { cause, 'seconds-left': seconds } = job.wait;
+    return h('div', {}, `waiting for ${cause === 'grace' ? 'move-grace' : 'a safe deletion'}, ${span(seconds)} left`,
+      whole !== null && whole > seconds && ` (job: about ${span(whole)})`);
+  }
   if (transfers > (whole || 0)) return h('div', {}, `about ${span(transfers)} left for transfers`);
   return whole !== null && `, about ${span(whole)} left`;
 };

@@ -98,7 +98,8 @@ const figures = (status) => {
 export const statusReport = (status) => [
   figures(status),
   h('ul.reasons', {}, status.reasons.length > 0 ? (status.causes || status.reasons).map(causeItem) :
-    h(`li.reason.${toneOf(status.verdict)}`, {}, h('p', {}, state(status.verdict), ' The cluster reports no problem.'))),
+    h(`li.reason.${toneOf(status.verdict)}`, {}, h('p', {}, state(status.verdict), ' The cluster reports no problem',
+      (status.notes || []).some(({ code }) => code === 'maintenance') && ' apart from the planned maintenance', '.'))),
   noteList(status.notes || [], status.verdict !== 'ok'),
   status.unchecked && status.unchecked.length > 0 &&
     h('p.muted', {}, `Not checked: ${status.unchecked.join(', ')}. See [shards] node-statistics.`),

@@ -82,6 +82,12 @@ TEST_F(CtlJobs, WaitShowsProgressAndSaysWhyItRanOut) {
   EXPECT_THAT(ran.err, ::testing::HasSubstr("job 7 has not finished after 1ms"));
 }
 
+TEST_F(CtlJobs, AGraceDoesNotHideTheEstimateOfALongJob) {
+  SetJob(R"("state":"running","seconds-left":1210,"wait":{"cause":"grace","seconds-left":54})");
+  EXPECT_THAT(Ctl({"rebalance", "-y", "-wait", "1ms"}).out,
+              ::testing::EndsWith(", waiting for move-grace, 54s left (job: about 20m0s)\n"));
+}
+
 TEST_F(CtlJobs, EntropyShowsProgressAndCountsWhatItCompared) {
   node_.Set("/entropy/compare", 200, R"({"job":7})");
   SetJob(R"("state":"running","shards-done":3,"shards-running":4,"percent":10)");

@@ -152,12 +152,16 @@ std::string SecondsLeftText(std::uint64_t left) {
 /// The estimate from the finished tasks includes the waits, but comes late and can overlook a large
 /// shard. So the time for the transfers is shown if it is longer.
 std::string TimeLeftText(const boost::json::object& job) {
-  if (const std::string wait = KnownWaitText(job); !wait.empty()) return ", " + wait;
   const std::uint64_t whole = JsonNumber(job, "seconds-left");
   const std::uint64_t transfers = JsonNumber(job, "transfer-seconds-left");
   std::uint64_t left = std::max(whole, transfers);
-  if (left == 0) return "";
   if (left > 120) left -= left % 60;
+  if (const boost::json::object* wait = http::FindJsonObject(job, "wait")) {
+    const bool has_more = left > JsonNumber(*wait, "seconds-left");
+    return ", " + KnownWaitText(job) +
+           (has_more ? " (job: about " + SecondsLeftText(left) + ")" : "");
+  }
+  if (left == 0) return "";
   return ", about " + SecondsLeftText(left) + (transfers > whole ? " left for transfers" : " left");
 }
 

@@ -230,9 +230,14 @@ class StatusScreen {
     return options_.lists_all ? PrintableText(text) : CutToColumns(text, columns);
   }
 
+  /// On a terminal, a long line continues at the column `hang`, so it is cut later.
+  void PrintLine(std::string_view text, std::size_t hang) {
+    PrintFitted(Fit(text, std::max(kScreenColumns, TerminalWidth(out_) * 7 / 4)), out_, hang);
+  }
+
   void Line(std::string label, const std::string& text) {
     label.resize(kLabelColumns, ' ');
-    PrintFitted(Fit(label + text, kScreenColumns), out_, kLabelColumns);
+    PrintLine(label + text, kLabelColumns);
   }
 
   /// The worst cause is the first line, so that a monitor's notification names it.
@@ -280,7 +285,7 @@ class StatusScreen {
       std::vector<std::string> codes;
       codes.reserve(causes.size() - at);
       for (; at < causes.size(); ++at) codes.push_back(JsonText(causes[at], "code"));
-      PrintFitted(Fit(MoreText(codes.size()) + ": " + FormatList(codes), kScreenColumns), out_);
+      PrintLine(MoreText(codes.size()) + ": " + FormatList(codes), 2);
     }
   }
 
@@ -288,8 +293,7 @@ class StatusScreen {
     std::stringstream table;
     PrintSpaceTable(rows, table);
     for (std::string line; std::getline(table, line);) {
-      PrintFitted(Fit("  " + line.substr(0, line.find_last_not_of(' ') + 1), kScreenColumns), out_,
-                  4);
+      PrintLine("  " + line.substr(0, line.find_last_not_of(' ') + 1), 4);
     }
     if (omitted > 0) out_ << "  " << MoreText(omitted) << "\n";
   }
@@ -300,6 +304,10 @@ class StatusScreen {
       Line("Workload", table.total);
       const std::size_t shown = count <= kNodesListedWhole ? count : Limit(count, kFaultyNodesMax);
       table.rows.resize(shown);
+      if (const std::size_t width = TerminalWidth(out_); width > 0 && width < kScreenColumns) {
+        std::ranges::replace(table.headings, std::string("failed writes/s"),
+                             std::string("failed/s"));
+      }
       table.rows.insert(table.rows.begin(), table.headings);
       PrintRows(table.rows, count - shown);
     }
