@@ -88,6 +88,7 @@ almanac_scenario(real_nodes_busy_moves_test busy_moves_test 3600 "real-nodes;lon
 almanac_scenario(real_nodes_large_moves_test busy_moves_test 3600 "real-nodes;long" --nodes real LikeTenGigabytes)
 almanac_scenario(real_nodes_joining_test joining_test 1800 "real-nodes;long" --nodes real)
 almanac_scenario(real_nodes_earlier_copies_test earlier_copies_test 400 "real-nodes;long" --nodes real)
+almanac_scenario(real_nodes_thin_link_test thin_link_test 600 "real-nodes;long" --nodes real)
 almanac_data_node_test(deletes_test 900 long)
 almanac_data_node_test(hung_delete_test 1200 long)
 almanac_data_node_test(job_routes_test 120)
