@@ -43,6 +43,25 @@ void FailOperation(const CallPtr& call, const Error& error) {
   }
 }
 
+/// A data node refuses to join if the leader that it is given does not respond, or no longer has
+/// a leader itself. If the leader of `term` is gone, the error tells the caller to retry. Blocks.
+void FailAddition(const CallPtr& call, const Error& error, Term term) {
+  constexpr std::chrono::seconds kLeaderCheckTimeout{2};
+  if (error.code != ErrorCode::kRejected) return FailOperation(call, error);
+  const ApiContext& context = call->context();
+  const std::string leader = context.member.LeaderAddress().http;
+  const Deadline deadline = context.clock.Now() + kLeaderCheckTimeout;
+  const bool is_led =
+      context.member.leadership().is_serving ||
+      (!leader.empty() && context.membership.peers.BarrierIndex(leader, deadline).has_value());
+  if (is_led && context.member.leadership().term == term) return FailOperation(call, error);
+  // Only the node's text says whether it has tried to register itself.
+  if (error.message.find("unable to create data node") != std::string::npos) {
+    return call->Fail(Error{ErrorCode::kUnknownOutcome, error.message});
+  }
+  call->Fail(503, "no leader: " + error.message);
+}
+
 /// Before the node is registered, notes who is adding it. Afterwards, the leader begins to watch
 /// it, so that it notices every later restart. Blocks.
 void ExpectHere(const CallPtr& call, const std::string& address) {
@@ -146,8 +165,9 @@ void AddData(const CallPtr& call) {
   if (address.empty()) return call->Fail(400, "addr is required");
   OnDataWorker(call, [call, address = std::move(address)] {
     ExpectAtLeader(call, address);
+    const Term term = call->context().member.leadership().term;
     const auto added = call->context().data.nodes.Add(address);
-    if (!added) return FailOperation(call, added.error());
+    if (!added) return FailAddition(call, added.error(), term);
     if (added->warning.empty()) ExpectAtLeader(call, added->node.tcp_address);
     const std::string warning =
         added->warning.empty()
