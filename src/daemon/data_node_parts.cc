@@ -94,6 +94,7 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       calls_("data-call", kCallThreads, kQueueMax),
       client_(env.client),
       dialer_(env.clock, StreamOptions(config)),
+      job_dialer_(env.clock, dialer_),
       rpc_(env.clock, dialer_, stop_.get_token()),
       handoff_(env.clock, client_,
                {config.data_use_tls, env.shards.debug_user, env.shards.debug_password}),
@@ -102,7 +103,8 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
           env.clock, node_calls_,
           [&store = env.store] { return server::AddressesOfDataNodes(*store.view()->cluster); }),
       witness_(observer_, std::bind_front(HistoryAt, std::cref(env.store))),
-      files_(rpc_, witness_, {env.shards.merge_read_rate, env.shards.merge_write_rate}),
+      files_(datanode::Client(env.clock, job_dialer_, stop_.get_token()), witness_,
+             {env.shards.merge_read_rate, env.shards.merge_write_rate}),
       job_store_(env.store, env.clock),
       jobs_(env.shards,
             {job_store_, files_, observer_, env.clock, env.random,
@@ -175,6 +177,7 @@ void DataNodeParts::Stop() {
   pool_.Stop();
   copies_.Stop();
   calls_.Stop();
+  job_dialer_.Stop();
 }
 
 }  // namespace almanac::apps

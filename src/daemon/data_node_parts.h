@@ -16,6 +16,7 @@
 #include "base/os/thread.h"
 #include "config/config.h"
 #include "datanode/client.h"
+#include "datanode/spare_dialer.h"
 #include "http/client/client.h"
 #include "server/api/api_context.h"
 #include "server/census/census.h"
@@ -89,6 +90,7 @@ class DataNodeParts {
   WorkerPool calls_;
   http::Sender& client_;
   datanode::TcpDialer dialer_;
+  datanode::SpareDialer job_dialer_;
   datanode::Client rpc_;
   datanode::HandoffProbe handoff_;
   datanode::NetworkNodeCalls node_calls_;

@@ -3,7 +3,7 @@
 almanac_library(datanode
   SOURCES backup_response.cc flush_proof.cc node_observer.cc upload_gate.cc copy_signs.cc marker.cc running_deletes.cc
           client.cc data_node_status.cc diagnosis.cc dialer.cc fan_out.cc handoff.cc held_shards.cc kept_connections.cc page_decoder.cc
-          node_statistics.cc point_encoder.cc queue_positions.cc shard_stream.cc throttle.cc upload.cc witness.cc
+          node_statistics.cc point_encoder.cc queue_positions.cc shard_stream.cc spare_dialer.cc throttle.cc upload.cc witness.cc
   DEPS almanac_wire almanac_http_client almanac_tsm
   PRIVATE_DEPS almanac_http_identify almanac_http_json ZLIB::ZLIB)
 
@@ -11,4 +11,5 @@ almanac_test(datanode_test PROGRAM tool_tests
   SOURCES client_test.cc handoff_test.cc point_encoder_test.cc
              DEPS almanac_kit_sockets almanac_test_data_node almanac_datanode LABELS concurrent)
 almanac_test(slow_nodes_test PROGRAM tool_tests
-  SOURCES node_observer_test.cc slow_nodes_test.cc DEPS almanac_sim almanac_test_node_codec almanac_datanode LABELS sim)
+  SOURCES node_observer_test.cc slow_nodes_test.cc spare_dialer_test.cc
+  DEPS almanac_sim almanac_test_node_codec almanac_datanode LABELS sim)
