@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "datanode/fan_out.h"
 #include "model/backups/restores.h"
 #include "model/events/event.h"
 #include "server/announcements/secret_marks.h"
@@ -14,7 +15,9 @@
 namespace almanac::server {
 namespace {
 
-constexpr std::chrono::seconds kAskTimeout{1};
+/// For all members together. It covers the handshakes and two requests at 340 ms. It must stay
+/// below the 2 s in which another server reads /health.
+constexpr std::chrono::milliseconds kAskTimeout{1500};
 
 std::vector<std::string> SilentNodes(const HealthSources& sources, const model::Cluster& cluster) {
   std::vector<std::string> silent;
@@ -126,19 +129,20 @@ ClusterFacts GatherCluster(const HealthSources& sources) {
 }
 
 void AskMembers(const HealthSources& sources, HealthFacts* facts) {
-  for (MemberFact& member : facts->members) {
-    const auto answer = sources.peers.Ping(member.http_address, sources.clock.Now() + kAskTimeout);
+  const Deadline deadline = sources.clock.Now() + kAskTimeout;
+  datanode::CallInParallel(facts->members.size(), facts->members.size(), [&](std::size_t i) {
+    MemberFact& member = facts->members[i];
+    const auto answer = sources.peers.Ping(member.http_address, deadline);
     // Who refuses, for a secret or a clock that differ, is up all the same.
     member.is_up = answer || answer.error().code == ErrorCode::kRejected;
-    if (!answer) continue;
-    const auto status =
-        sources.peers.GetStatus(member.http_address, sources.clock.Now() + kAskTimeout);
-    if (!status) continue;
+    if (!answer) return;
+    const auto status = sources.peers.GetStatus(member.http_address, deadline);
+    if (!status) return;
     member.is_elsewhere = status->group != GroupId{} && status->group != sources.member.group();
     if (status->group == sources.member.group()) member.leader = status->leader;
     member.is_empty = status->group == GroupId{};
     if (member.is_empty) member.is_up = false;
-  }
+  });
 }
 
 }  // namespace almanac::server
