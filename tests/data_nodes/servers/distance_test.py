@@ -80,6 +80,36 @@ class Costs(unittest.TestCase):
         cluster.must("restore", "-db", DATABASE, "-newdb", "restored", "-y", folder)
         cluster.wait_for_count("restored", 100)
 
+    def test_a_server_without_a_leader_sees_a_distant_member(self):
+        cluster = self.enterContext(site_kit.Cluster([EAST, WEST, THIRD, THIRD], []))
+        cluster.form()
+        cluster.spread_out(Link(340))
+        cluster.network.sever(THIRD)
+        server = cluster.nodes[0]
+        for _ in range(3):
+            server.kill()  # After a restart, it has no connection to reuse.
+            server.start()
+            listed = pc.wait_for("the server lists the members", lambda: server.get_json("/meta-nodes")["nodes"])
+            self.assertEqual([node["state"] for node in listed], ["up", "up", "down", "down"])
+
+    def test_a_drain_survives_a_restart_of_its_distant_destination(self):
+        cluster = self.enterContext(site_kit.Cluster([EAST], [EAST, WEST]))
+        source, heir = cluster.data
+        cluster.form().add(source)
+        cluster.create_database(DATABASE, 1)
+        source.write(DATABASE, [line for day in range(4) for line in lines(range(100), day)])
+        cluster.add(heir)
+        cluster.let_the_leader_see()
+        cluster.spread_out()
+        job = f"/jobs?id={cluster.answer('drain', source.tcp, '-y')['job']}"
+        pc.wait_for("the job has reached its second shard", lambda: len(heir.shards()) >= 2, 60)
+        heir.stop()
+        heir.start()
+        pc.wait_for("the job ends", lambda: cluster.nodes[0].get_json(job)["finished"], 120, 0.5)
+        ended = cluster.nodes[0].get_json(job)
+        self.assertEqual(ended["state"], "done", ended)
+        self.assertEqual((source.shards(), heir.count(DATABASE)), ({}, 400))
+
 
 if __name__ == "__main__":
     site_kit.main()
