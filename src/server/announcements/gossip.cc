@@ -66,9 +66,12 @@ void Gossip::Round(RaftId leader, bool is_for_leader_only) {
   const std::vector<std::string> targets = Targets();
   if (targets.empty()) return;
   // The time tells the receiver what this node's clock says now: its own may say something else.
-  Announcement self = options_.self();
-  self.time = clock_.WallNow();
-  const std::string body = FormatAnnounceRequest(AnnounceRequest{std::move(self), table_.All()});
+  // Each attempt gets a new body, or earlier timeouts would make old announcements look recent.
+  const auto body = [this] {
+    Announcement self = options_.self();
+    self.time = clock_.WallNow();
+    return FormatAnnounceRequest(AnnounceRequest{std::move(self), table_.All()});
+  };
   const Deadline deadline = clock_.Now() + kRoundTimeout;
   // Data nodes announce themselves to one server. By chance alone, the leader could miss them for
   // longer than an announcement lives, and the status would call them silent.
@@ -82,9 +85,9 @@ void Gossip::Round(RaftId leader, bool is_for_leader_only) {
   for (const std::string& target : targets) {
     if (is_for_leader_only) break;
     if (target == untold) untold.clear();
-    if (Send(target, body) || clock_.Now() >= deadline) break;
+    if (Send(target, body()) || clock_.Now() >= deadline) break;
   }
-  if (!untold.empty()) static_cast<void>(Send(untold, body));
+  if (!untold.empty()) static_cast<void>(Send(untold, body()));
 }
 
 std::vector<std::string> Gossip::Targets() {
