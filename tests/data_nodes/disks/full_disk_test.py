@@ -51,7 +51,7 @@ class FullDisks(job_kit.JobCase):
                 full.kill()
                 disk_kit.fill(full)
                 full.start()
-                found = wait_status(self.cluster, "no shard opens", lambda found: codes(found) == {"shards-unavailable"})
+                found = wait_status(self.cluster, "none opens", lambda found: codes(found) == {"shards-unavailable"})
                 self.assertRegex(found["causes"][0]["advice"], "^[^;]*free space and restart")
                 self.assertNotIn("-force", json.dumps(found))
                 disk_kit.free(full)

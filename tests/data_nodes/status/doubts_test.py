@@ -122,7 +122,8 @@ class Deletes(DoubtCase):
 
     def test_the_advice_ends_a_bar_before_that_compaction(self):
         healthy, _, _ = self.bar_by_deleted_points()
-        (cause,) = wait_status(self.cluster, "the bar", lambda found: codes(found) == {"shards-under-replicated"})["causes"]
+        found = wait_status(self.cluster, "the bar", lambda found: codes(found) == {"shards-under-replicated"})
+        (cause,) = found["causes"]
         self.assertRegex(cause["advice"], f"^restart {healthy.tcp}")
         self.assertNotIn("influxd-ctl heal", cause["commands"])
         disk_kit.restart(healthy)

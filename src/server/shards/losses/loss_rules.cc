@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -200,10 +201,26 @@ class LossRules {
     return had_files ? note_.bytes / 2 : 0;
   }
 
-  /// Raises the note's time to one at which no write had created the shard again. The starts and
-  /// the markers of the processes that ran without it give such times, by the clocks of their
-  /// files.
+  /// A time by the owner's clock before which it has stored nothing of the shard that could look
+  /// that old later; 0 if none is known.
+  [[nodiscard]] static std::int64_t EmptyUntil(const OwnedCopy& copy) {
+    if (!copy.is_current) return 0;
+    std::int64_t time = copy.started();
+    if (copy.lists_points()) {
+      const datanode::ShardCounters* counters = copy.counters();
+      const bool has_files = counters != nullptr && counters->files > 0;
+      return !has_files && copy.listed->modified_at > time ? time : 0;
+    }
+    for (const ListedCopy& marker : copy.node.listing->markers) {
+      time = std::max(time, marker.modified_at);
+    }
+    return time;
+  }
+
+  /// Raises the note's time to the start of the last process that has lost a copy, or to a later
+  /// time at which no owner had one again.
   void AdvanceTime() {
+    std::optional<std::int64_t> empty_until;
     for (const OwnedCopy& copy : copies_) {
       for (const model::CopyState* state : {&copy.committed, &copy.reviewed}) {
         for (const model::Doubt& doubt : state->doubts) {
@@ -211,12 +228,10 @@ class LossRules {
           note_.modified_at = std::max(note_.modified_at, doubt.started);
         }
       }
-      if (!copy.is_witness() || copy.lists_points()) continue;
-      note_.modified_at = std::max(note_.modified_at, copy.started());
-      for (const ListedCopy& marker : copy.node.listing->markers) {
-        note_.modified_at = std::max(note_.modified_at, marker.modified_at);
-      }
+      const std::int64_t own = EmptyUntil(copy);
+      if (!copy.is_displaced) empty_until = std::min(empty_until.value_or(own), own);
     }
+    note_.modified_at = std::max(note_.modified_at, empty_until.value_or(0));
   }
 
   /// Keeps a copy that lacks the lost points from passing for them later. If it looks older than
@@ -285,9 +300,12 @@ class LossRules {
       return NoteWritten();
     }
     for (const OwnedCopy& copy : copies_) {
-      // A copy with an open rejection still awaits the statistics that decide.
-      if (copy.is_current && copy.lists_points() && FindRejection(copy.reviewed) == nullptr &&
-          (copy.is_displaced || !IsOlderThanLoss(copy))) {
+      if (!copy.is_current || !copy.lists_points()) continue;
+      const bool awaits_statistics =
+          FindRejection(copy.reviewed) != nullptr ||
+          (copy.started() == 0 &&
+           copy.node.listing->asked_at < copy.listed->seen_since + datanode::kStatisticsPatience);
+      if (!awaits_statistics && (copy.is_displaced || !IsOlderThanLoss(copy))) {
         const model::NodeDisk* disk = model::DisksOf(cluster_).Find(copy.node.node.id);
         RuleOut(*copy.listed, copy.is_displaced && disk->may_hold_deleted_points());
       }
