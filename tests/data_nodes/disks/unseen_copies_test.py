@@ -33,12 +33,13 @@ class UnseenCopies(unittest.TestCase):
     def read_statistics(self):
         self.cluster.ctl("maintenance", "start", self.cluster.data[0].tcp, "-dry-run")
 
-    def hide_a_shard(self):
-        """The shard of day 1 gets its first points, and fails to open, while no leader runs."""
+    def hide_a_shard(self, day=1):
+        """The shard of that day gets its first points, and fails to open, while no leader runs."""
         (server,), nodes = self.cluster.nodes, self.cluster.data
-        shard = min(self.cluster.shards(DATABASE))
+        before = set(nodes[0].shards())
         server.stop()
-        nodes[0].write(DATABASE, lines(range(8), day=1), consistency="all")
+        nodes[0].write(DATABASE, lines(range(8), day), consistency="all")
+        (shard,) = set(nodes[0].shards()) - before
         for node in nodes:
             node.kill()
             node.damage_shard(DATABASE, shard)
@@ -47,15 +48,20 @@ class UnseenCopies(unittest.TestCase):
             node.start()
         self.cluster.let_the_leader_see()
 
-    def assert_a_failed_write_reveals_it(self):
+    def assert_a_failed_write_reveals_it(self, day=1):
         node = self.cluster.data[0]
-        self.assertRaises(data_node.RequestError, node.write, DATABASE, lines([9], day=1))
+        self.assertRaises(data_node.RequestError, node.write, DATABASE, lines([9], day))
         wait_status(self.cluster, "the shard is reported",
                     lambda found: self.read_statistics() or {"shards-lost", "shards-unavailable"} & codes(found), 60, 1)
         node.query("DROP MEASUREMENT m", "dormant")
 
     def test_errors_of_clients_create_no_shard(self):
-        nodes = self.begin(2)
+        self.assert_errors_create_no_shard(self.begin(2))
+
+    def test_errors_of_clients_create_no_only_copy(self):
+        self.assert_errors_create_no_shard(self.begin(1))
+
+    def assert_errors_create_no_shard(self, nodes):
         nodes[0].write(DATABASE, lines([0]), consistency="all")
         before = [set(node.shards()) for node in nodes]
         for wrong in ([f'm v="text" {START}'], [f"n w=1i {START}", f"n w=true {START + 1}"],
@@ -78,6 +84,18 @@ class UnseenCopies(unittest.TestCase):
         before = set(node.shards())
         self.assert_a_failed_write_reveals_it()
         self.assertEqual(set(node.shards()), before)
+
+    def test_the_only_copy_of_a_current_group_is_found_among_other_writes(self):
+        (node,) = self.begin(1)
+        pc.wait_for("midnight has passed", lambda: time.time_ns() % DAY < DAY - 120 * 10**9, 130, 1)
+        today = (time.time_ns() - START) // DAY
+        node.write(DATABASE, lines([0], today - 1))
+        self.cluster.write_command("CreateShardGroup", Database=DATABASE, Policy="rp", Timestamp=START + today * DAY)
+        self.cluster.let_the_leader_see()
+        self.hide_a_shard(today)
+        for number in range(20):
+            node.write(DATABASE, lines([number], today - 1))
+        self.assert_a_failed_write_reveals_it(today)
 
     def test_a_single_node_whose_writes_fail_is_probed_without_mixing_indexes(self):
         self.begin(1)

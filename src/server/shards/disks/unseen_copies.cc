@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "datanode/marker.h"
 #include "model/jobs/shard_jobs.h"
@@ -61,19 +62,41 @@ std::set<std::string> DatabasesWithOtherIndex(const datanode::NodeStatistics& st
   return databases;
 }
 
+/// Whether the metadata suggests a write to the group, although none of its shards has shown one.
+/// Only a write creates a group that follows no other. The rest may be created in advance, so one
+/// of those counts only while it is current, and follows a written one. `previous` may be null.
+bool LacksExpectedPoints(const CensusReport& report, const model::ShardGroup& group,
+                         const model::ShardGroup* previous) {
+  const auto is_noted = [&](const model::Shard& shard) {
+    return model::ObservationsOf(*report.cluster).notes.Find(shard.id) != nullptr;
+  };
+  const bool is_expected = previous == nullptr || previous->end_time < group.start_time ||
+                           (report.taken_at_wall.unix_nanos < group.effective_end() &&
+                            std::ranges::any_of(previous->shards, is_noted));
+  return is_expected && std::ranges::none_of(group.shards, is_noted);
+}
+
 /// The shards that the node's failed writes may have been meant for.
 std::set<ShardId> TargetsOfFailedWrites(const CensusReport& report,
                                         const datanode::NodeStatistics& statistics) {
   if (!HasUnstoredWrites(statistics)) return {};
   std::set<ShardId> shards = ShardsWithHandoff(report);
   // A node queues nothing for its own copy, and does not show which one has failed.
-  if (!HasMoreErrorsThanClientsCause(statistics, report.nodes.size())) return shards;
+  const bool suspects_all = HasMoreErrorsThanClientsCause(statistics, report.nodes.size());
   const std::set<std::string> spared = DatabasesWithOtherIndex(statistics);
-  ForEachKeptGroup(*report.cluster, [&](const model::Database& database, const auto&,
-                                        const model::ShardGroup& group) {
-    if (group.start_time > report.taken_at_wall.unix_nanos || spared.contains(database.name))
-      return;
-    for (const model::Shard& shard : group.shards) shards.insert(shard.id);
+  report.cluster->public_state().databases.ForEach([&](const model::Database& database) {
+    if (spared.contains(database.name)) return;
+    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+      const model::ShardGroup* newest = nullptr;
+      policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
+        const model::ShardGroup* previous = std::exchange(newest, &*group);
+        if (group->start_time > report.taken_at_wall.unix_nanos) return;
+        if (!suspects_all && !LacksExpectedPoints(report, *group, previous)) return;
+        for (const model::Shard& shard : group->shards) {
+          if (suspects_all || shard.owners.size() == 1) shards.insert(shard.id);
+        }
+      });
+    });
   });
   return shards;
 }

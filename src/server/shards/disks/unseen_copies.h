@@ -20,7 +20,7 @@ namespace almanac::server {
 
 /// The newest few shards of the node, up to `last`, that are lost or were never listed, and that
 /// failed writes may have been meant for. `probed` are left out, and count towards the limit. It
-/// visits every shard group only while most of the node's writes fail.
+/// visits every shard group if the node has failed writes.
 [[nodiscard]] std::vector<datanode::ShardPath> FindUnseenCopies(const CensusReport& report,
                                                                 const DataNodeReport& node,
                                                                 ShardId last,
