@@ -269,8 +269,9 @@ Result<FileTally> Transfer(const Client& client, const std::string& address, con
 
 /// The files that the node streams now. Nothing if it sends no stream.
 Result<std::optional<FileTally>> StreamedFiles(const Client& client, const std::string& address,
-                                               ShardId shard) {
-  const auto response = BackupResponse::Request(client, address, shard, StreamOptions().since);
+                                               ShardId shard,
+                                               std::int64_t since = StreamOptions().since) {
+  const auto response = BackupResponse::Request(client, address, shard, since);
   if (!response) return tl::unexpected(response.error());
   if (!*response) return std::nullopt;
   FileTally files;
@@ -324,14 +325,18 @@ bool CannotStoreFiles(const Client& client, const std::string& address, const Sh
 }
 
 Status UploadShard(const Client& client, const std::string& address, const ShardPath& shard,
-                   const std::function<Status(UploadWriter&)>& send, const UploadGuard& guard) {
-  const auto has_copy = StreamsShard(client, address, shard.id);
-  if (!has_copy) return tl::unexpected(has_copy.error());
-  if (*has_copy) {
+                   const std::function<Status(UploadWriter&)>& send, const UploadGuard& guard,
+                   EmptyCopy empty) {
+  const bool fills = empty == EmptyCopy::kFill;
+  const auto earlier =
+      StreamedFiles(client, address, shard.id, fills ? StreamOptions().since : kSinceNever);
+  if (!earlier) return tl::unexpected(earlier.error());
+  const std::optional<FileTally>& copy = *earlier;
+  if (copy && (!fills || copy->count > 0)) {
     return Fail(ErrorCode::kExists, "data node " + address + " already has a copy of shard " +
                                         std::to_string(shard.id.value()));
   }
-  if (Status created = client.CreateShard(address, shard); !created) {
+  if (Status created = copy ? Status() : client.CreateShard(address, shard); !created) {
     if (created.error().code == ErrorCode::kRejected) {
       created.error().code = ErrorCode::kPrecondition;
     }

@@ -48,6 +48,10 @@ struct UploadGuard {
 /// byte.
 inline constexpr unsigned kCutUploadsMax = 20;
 
+/// What an upload does if the node already has a copy that streams no file. One stream does not
+/// prove that a copy is empty, so kFill needs other evidence too.
+enum class EmptyCopy : std::uint8_t { kRefuse, kFill };
+
 /// Creates the shard, sends what `send` writes, and confirms that the node has indexed the files
 /// and reopened the shard with all of them. Run one upload or removal at a time on a node, and
 /// first create the shards that it will soon need.
@@ -61,7 +65,8 @@ inline constexpr unsigned kCutUploadsMax = 20;
 [[nodiscard]] Status UploadShard(const Client& client, const std::string& address,
                                  const ShardPath& shard,
                                  const std::function<Status(UploadWriter&)>& send,
-                                 const UploadGuard& guard = {});
+                                 const UploadGuard& guard = {},
+                                 EmptyCopy empty = EmptyCopy::kRefuse);
 
 /// Makes the node reopen its copy, by an upload without files. Returns once the node has closed the
 /// connection, which it also does after a failure. The deadline grows with the copy's `series`.

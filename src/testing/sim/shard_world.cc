@@ -382,7 +382,7 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   if (lacking.size() > merged_values_max) return {kNeedsUpload, "partial write"};
   if (options.missing_max > 0 && lacking.size() > large_gap) return {kNeedsUpload, "a large gap"};
   if (slow.value_time > Duration()) {
-    if (!slow.Write(pair, options.is_round, lacking, clock_, random_, stop))
+    if (!slow.Write(pair, *source, options.is_round, lacking, clock_, random_, stop))
       report.outcome = kOutrun;
     if (stop.stop_requested() || !source->copies.contains(shard)) return {kRetry, "interrupted"};
     ours = source->copies.at(shard);  // The recheck.
@@ -411,10 +411,10 @@ server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair
   const ShardId shard = pair.shard.id;
   SimDataNode* source = Reach(pair.source, stop);
   SimDataNode* target = Reach(pair.destination, stop);
-  if (source == nullptr || target == nullptr) return {kRetry, "connection refused"};
-  if (!source->copies.contains(shard)) return {kSourceUnlisted, "unlisted"};
+  if (source == nullptr || target == nullptr) return {kRetry, "connection refused", 0, true};
+  if (!source->copies.contains(shard)) return {kSourceUnlisted, "unlisted", 0, true};
   SimCopy files = source->copies.at(shard);
-  if (files.is_unflushed) return {kSourceUnflushed, pair.source + " cannot flush"};
+  if (files.is_unflushed) return {kSourceUnflushed, pair.source + " cannot flush", 0, true};
   ++uploads;
   slow.NoteRead(pair, now());
   source->copies.at(shard).logged.clear();
@@ -478,7 +478,7 @@ Status ShardWorld::Probe(const std::string& node, const server::copies::ShardIde
   if (target->unopened.contains(shard.id)) return Fail(ErrorCode::kInvalid, "failed to open");
   if (!target->copies.try_emplace(shard.id).second) return Fail(ErrorCode::kExists, "has a copy");
   if (on_probed) on_probed();
-  return Remove(node, shard.id, std::move(stop));
+  return Reach(node, stop) != nullptr ? Status() : NodeIsDown();
 }
 
 Status ShardWorld::Remove(const std::string& node, ShardId shard, std::stop_token stop) {

@@ -6,8 +6,8 @@
 // Layer: testing/sim.
 #pragma once
 
-#include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <map>
 #include <stop_token>
 #include <string>
@@ -32,22 +32,32 @@ class SlowMerges {
   void NoteRead(const server::copies::Pair& pair, Instant now) { ReadAt(pair) = now; }
 
   /// Lets the time pass in which a merge writes `points`, which it has just read. If a round is
-  /// outrun, this removes the unwritten points and returns false.
-  bool Write(const server::copies::Pair& pair, bool is_round, PointSet& points, const Clock& clock,
-             Random& random, const std::stop_token& stop) {
+  /// outrun, this removes the unwritten points and returns false. The rule is that of RoundPace.
+  bool Write(const server::copies::Pair& pair, const SimDataNode& source, bool is_round,
+             PointSet& points, const Clock& clock, Random& random, const std::stop_token& stop) {
     const auto pause = [&](Duration time) {
       return datanode::PauseUnlessStopped(clock, time, stop).has_value();
     };
     const Instant began = clock.Now();
     if (is_round) ++rounds;
     if (is_round && random.Chance(compaction_chance)) pause(compacted_file_time);
-    const Instant deadline =
-        clock.Now() + std::max<Duration>((began - ReadAt(pair)) / 10 * 9, std::chrono::seconds(5));
+    const Instant counts_from = clock.Now() + (began - ReadAt(pair)) / 10 * 9 - 2 * kWindow;
+    const auto count_held = [&] {
+      const auto copy = source.copies.find(pair.shard.id);
+      return copy == source.copies.end() ? 0 : std::ssize(copy->second.points);
+    };
+    Window window{clock.Now(), count_held()};
+    int lost_windows = 0;
     ++writing_;
     auto next = points.begin();
-    while (next != points.end() && !(is_round && clock.Now() > deadline) &&
-           pause(value_time * writing_)) {
-      ++next;
+    for (; next != points.end() && lost_windows < 2 && pause(value_time * writing_); ++next) {
+      ++window.written;
+      if (is_round && clock.Now() >= counts_from) {
+        if (clock.Now() - window.began < kWindow) continue;
+        const bool is_lost = (count_held() - window.held) * 10 >= window.written * 9;
+        lost_windows = is_lost ? lost_windows + 1 : 0;
+      }
+      window = {clock.Now(), count_held()};
     }
     --writing_;
     const bool is_complete = next == points.end();
@@ -57,6 +67,13 @@ class SlowMerges {
   }
 
  private:
+  static constexpr std::chrono::seconds kWindow{10};
+  struct Window {
+    Instant began;
+    std::ptrdiff_t held = 0;  ///< The source's points at that time.
+    std::ptrdiff_t written = 0;
+  };
+
   Instant& ReadAt(const server::copies::Pair& pair) {
     return read_at_[{pair.shard.id, pair.source, pair.destination}];
   }

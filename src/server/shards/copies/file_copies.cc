@@ -100,7 +100,7 @@ class FileRelay {
               return datanode::UploadShard(
                   operation_.client, pair_.destination, operation_.path(),
                   [this](datanode::UploadWriter& writer) { return Send(writer); },
-                  operation_.shared.tuning.upload_guard);
+                  operation_.shared.tuning.upload_guard, datanode::EmptyCopy::kFill);
             });
     has_found_copy_ = !uploaded && uploaded.error().code == ErrorCode::kExists;
     if (!uploaded && failure_) return tl::unexpected(*failure_);
@@ -293,29 +293,37 @@ IndexReport FileCopies::CheckIndex(const std::string& node, const ShardIdentity&
 
 Status FileCopies::Probe(const std::string& node, const ShardIdentity& shard,
                          std::stop_token stop) {
-  Progress unobserved;
-  const TaskOperation task(shared_, client_.With(std::move(stop)), shard, unobserved);
-  const Operation& operation = task.get();
+  const datanode::Client client = client_.With(std::move(stop));
   const auto failed = [](const Error& error) {
     return Fail(ErrorCode::kUnavailable, error.message);
   };
   const std::string found = "data node " + node + " has a copy of shard " +
                             std::to_string(shard.id.value()) + " that it had not listed";
   // A copy that is open already may have opened without its files, so it never counts as empty.
-  const Result<bool> is_open = datanode::StreamsShard(operation.client, node, shard.id);
+  const Result<bool> is_open = datanode::StreamsShard(client, node, shard.id);
   if (!is_open) return failed(is_open.error());
   if (*is_open) return Fail(ErrorCode::kExists, found);
-  // On a full disk, the node can open the copy before the request fails.
-  Status created = operation.client.CreateShard(node, operation.path());
+  // On a full disk, the node can open the copy before the request fails. The upload then fails too.
+  Status created = client.CreateShard(node, {shard.database, shard.policy, shard.id});
   if (!created && created.error().code != ErrorCode::kPrecondition) return created;
-  // The removal must directly follow a stream: it can crash a node that has dropped the database,
-  // and such a node sends none.
-  const auto stream = FileStream::Open(operation, node, {.confirms_end = false});
-  if (!stream) return created ? Status(failed(stream.error())) : created;
-  const auto first = (*stream)->Next();
-  if (!first) return failed(first.error());
-  if (*first != nullptr) return Fail(ErrorCode::kRejected, found);
-  return operation.client.EnsureRemoved(node, shard.id).and_then([&] { return created; });
+  // A node lists sizes from memory, whereas an I/O error can make a stream look empty.
+  const auto listing = client.ListShards(node, datanode::kSilenceMax);
+  if (!listing) return failed(listing.error());
+  const auto held = listing->find(shard.id);
+  if (held == listing->end() || !held->second.error.empty()) {
+    if (!created) return created;
+    return Fail(ErrorCode::kUnavailable,
+                "data node " + node + " has not opened shard " + std::to_string(shard.id.value()));
+  }
+  if (held->second.size_bytes > datanode::kBytesWithoutAPointMax)
+    return Fail(ErrorCode::kRejected, found);
+  // If the node cannot stream this copy, the first request has not shown that it was absent.
+  const Result<bool> can_stream = datanode::StreamsShard(client, node, shard.id);
+  if (!can_stream) return failed(can_stream.error());
+  if (*can_stream) return {};
+  if (!created) return created;
+  return Fail(ErrorCode::kUnavailable,
+              "data node " + node + " cannot read shard " + std::to_string(shard.id.value()));
 }
 
 Status FileCopies::Remove(const std::string& node, ShardId shard, std::stop_token stop) {

@@ -37,9 +37,15 @@ TEST_F(FileCopiesTest, ASmallMoveNeedsTwoListingsAndNoStatistics) {
   EXPECT_EQ(s_.statistics_reads + d_.statistics_reads, 0);
 }
 
-TEST_F(FileCopiesTest, AProbeRemovesOnlyTheEmptyCopyThatItHasCreated) {
+TEST_F(FileCopiesTest, AnUploadFillsTheCopyOfTheProbe) {
+  Fill(s_, Integers("m#!~#v", 0, 5));
   EXPECT_TRUE(copies_->Probe("d", shard_, {}));
-  EXPECT_EQ(d_.copy, nullptr);
+  ASSERT_EQ(Upload().outcome, Outcome::kDone);
+  EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
+  EXPECT_EQ(d_.creations[shard_.id.value()], 1);
+}
+
+TEST_F(FileCopiesTest, AProbeRefusesACopyThatHasOpenedWithoutItsFiles) {
   Fill(d_, Integers("m#!~#v", 0, 5)).OpenWithoutFiles();
   EXPECT_FALSE(copies_->Probe("d", shard_, {}));
   d_.is_full = true;

@@ -170,7 +170,7 @@ struct UploadReport {
   Outcome outcome = Outcome::kRetry;
   std::string reason{};
   std::uint64_t bytes = 0;
-  /// It failed before it created a copy, so any copy on the destination is not this upload's.
+  /// It failed before it created or changed a copy on the destination.
   bool is_destination_untouched = false;
 };
 
@@ -220,9 +220,9 @@ class ShardCopies {
   [[nodiscard]] virtual MergeReport Merge(const Pair& pair, const MergeOptions& options,
                                           Progress& progress, std::stop_token stop) = 0;
 
-  /// Creates the shard on the destination, which must have no copy, and relays the source's files
-  /// to it. Unless the outcome is kDone or kHung, the caller removes the copy that it created. The
-  /// caller runs one upload or removal at a time on a node.
+  /// Relays the source's files to the destination, which must have no copy, or the empty one of
+  /// Probe(). Unless the outcome is kDone or kHung, the caller removes a copy that it has touched.
+  /// The caller runs one upload or removal at a time on a node.
   [[nodiscard]] virtual UploadReport Upload(const Pair& pair, const UploadOptions& options,
                                             Progress& progress, std::stop_token stop) = 0;
 
@@ -240,7 +240,7 @@ class ShardCopies {
                                                std::stop_token stop) = 0;
 
   /// Proves that the node has no copy, not even one that it does not list. To do so, it creates the
-  /// shard, which opens any files on the disk, and removes it again if it is empty.
+  /// shard, which opens any files on the disk, and leaves the empty copy for Upload().
   /// - kInvalid: the node has a copy that failed to open.
   /// - kExists: it has an open copy, which this call has not changed.
   /// - kPrecondition: its disk is full.

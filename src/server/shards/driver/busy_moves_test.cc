@@ -139,6 +139,76 @@ TEST(BusyMoves, ADatabaseJoinsOnlyWhenAllItsCopiesAreFresh) {
   });
 }
 
+/// Merging these points takes 40 s.
+void Backfill(World& world, ShardId shard) {
+  world.slow.value_time = std::chrono::milliseconds(200);
+  for (int i = 0; i < 200; ++i) world.Write(shard, Duration());
+}
+
+void RunUntilTaskIs(World& world, JobId job,
+                    const std::function<bool(const model::ShardTask&)>& is) {
+  for (int i = 0; i < 10'000 && !is(TaskOf(world, job)); ++i)
+    world.RunFor(std::chrono::milliseconds(50));
+  EXPECT_TRUE(is(TaskOf(world, job)));
+}
+
+TEST(BusyMoves, OneBackfillDoesNotOutrunARound) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA}, 10);
+    world.on_uploaded = [&] { Backfill(world, shard); };
+    const JobId job = StartMove(world, shard);
+    RunUntilTaskIs(world, job, [](const auto& task) { return task.step >= TaskStep::kAdmit; });
+    EXPECT_EQ(world.MissingPoints(), 0U);
+  });
+}
+
+TEST(BusyMoves, ADatabaseJoinsOnlyWithTheBackfillOfAnIdleCopy) {
+  InWorld([](World& world) {
+    const ShardId idle = world.AddShard({kA}, 10);
+    const std::string database = model::FindShard(world.cluster(), idle).database->name;
+    world.Commit(model::CreateShardGroup{database, "rp", Duration(hours(1000)).count()});
+    const ShardId current = idle.Next();
+    for (const NodeId node : {kB, kC}) world.Commit(model::RemoveShardOwner{current, node});
+    world.node(kA).copies[current].points = {1};
+    world.RunFor(seconds(10));
+    world.comparison_time = std::chrono::milliseconds(200);
+    model::StartJob start{.kind = model::JobKind::kRebalance,
+                          .tasks = {LargeMove(idle, kA, kB), LargeMove(current, kA, kB)}};
+    start.moves = {{database, {kB}, {kA}}};
+    for (model::ShardTask& task : start.tasks) task.move = 1;
+    const JobId job(world.Commit(start).value);
+    RunUntilTaskIs(world, job,
+                   [](const auto& task) { return task.wait == model::TaskWait::kReady; });
+    for (const ShardId shard : {idle, current}) Backfill(world, shard);
+    RunUntilTaskIs(world, job, [](const auto& task) { return task.step >= TaskStep::kAdmit; });
+    EXPECT_THAT(world.Owners(idle), ElementsAre(kA, kB));
+    EXPECT_EQ(world.MissingPoints(), 0U);
+  });
+}
+
+TEST(BusyMoves, AMarkedCopyTakesOverwritesFromASoundOwnerIfItsSourceStaysDown) {
+  for (const bool is_sound : {true, false}) {
+    InWorld([&](World& world) {
+      const ShardId shard = world.AddShard({kA, kC}, 10);
+      world.on_uploaded = [&] { world.Write(shard, Duration()); };
+      AtStep(world, TaskStep::kAdmit, [&] {
+        // The overwrite has missed either the new owner, or one for which handoff is queued.
+        for (const NodeId node : {kA, is_sound ? kC : kB})
+          world.node(node).copies[shard].values[1] = 7;
+        world.Crash(kA, hours(1));
+        world.ChangeLeader();
+      });
+      const JobId job = StartMove(world, shard);
+      RunUntilTaskIs(world, job, [&](const auto& task) {
+        if (!is_sound) world.node(kB).queues[{kC, shard}] = world.node(kC).queues[{kC, shard}] = {};
+        return task.step == TaskStep::kFinished;
+      });
+      EXPECT_EQ(TaskOf(world, job).result, TaskResult::kFilesKept);
+      EXPECT_EQ(world.node(kB).copies[shard].ValueOf(1), 7U);
+    });
+  }
+}
+
 TEST(BusyMoves, AnUploadIsCheckedAgainAfterItsRounds) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA}, 10);

@@ -249,16 +249,15 @@ ShardObservation NodeProbes::List(const model::Node& node, ShardId shard, Instan
   const std::string subject = "cannot list the shard on " + node.tcp_address + ": ";
   if (!listing) return Probed(ProbeCode::kFailed, subject + listing.error().message);
   const auto held = listing->value->find(shard);
-  if (held == listing->value->end()) {
-    const std::lock_guard lock(mutex_);
-    NodeNotes& notes = notes_[node.id];
-    if (listing->asked_at > notes.listed_at) {
-      notes.listed_at = listing->asked_at;
-      notes.bytes = 0;
-      for (const auto& [id, copy] : *listing->value) notes.bytes += copy.size_bytes;
-    }
-    return {.code = ProbeCode::kUnlisted, .node_bytes = notes.bytes};
+  const std::lock_guard lock(mutex_);
+  NodeNotes& notes = notes_[node.id];
+  if (listing->asked_at > notes.listed_at) {
+    notes.listed_at = listing->asked_at;
+    notes.bytes = 0;
+    for (const auto& [id, copy] : *listing->value) notes.bytes += copy.size_bytes;
   }
+  if (held == listing->value->end())
+    return {.code = ProbeCode::kUnlisted, .node_bytes = notes.bytes};
   // If two nodes' addresses reach one process, a single copy would look like two replicas.
   if (held->second.error.empty() && held->second.node != node.id) {
     return Probed(ProbeCode::kFailed, subject + "that address belongs to node " +
@@ -267,7 +266,7 @@ ShardObservation NodeProbes::List(const model::Node& node, ShardId shard, Instan
   if (!held->second.error.empty()) {
     return Probed(ProbeCode::kFailed, subject + held->second.error);
   }
-  return {.copy_bytes = held->second.size_bytes};
+  return {.node_bytes = notes.bytes, .copy_bytes = held->second.size_bytes};
 }
 
 bool NodeProbes::AwaitsUpload(NodeId node, bool has_failed) {

@@ -141,7 +141,7 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
       if (env_.census) seen.best = BestDonor(at.cluster, *env_.census(), at.task().shard, node->id);
     } else {
       seen = UseCopies(request, freshness.landed_by);
-      // A probe that succeeds leaves the node as it was listed.
+      // The probe's empty copy counts as unlisted, so it needs no new listing.
       if (kind != OperationKind::kProbe) freshness.since = env_.clock.Now();
     }
   }
@@ -317,6 +317,7 @@ ShardObservation ShardIo::Upload(const Request& request) {
   probes_.EndUpload(target, request.stop);
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   seen.copy_bytes = report.bytes;
+  seen.has_touched_target = !report.is_destination_untouched;
   if (report.outcome == copies::Outcome::kDone) {
     probes_.CountUpload(target.id, report.bytes);
     const std::lock_guard lock(mutex_);
@@ -378,7 +379,7 @@ ShardObservation ShardIo::Probe(const Request& request) {
   if (auto fenced = Fence(request.at); fenced.code != OperationCode::kOk) return fenced;
   const Status absent =
       env_.copies.Probe(request.node.tcp_address, IdentityOfTask(request.at), request.stop);
-  if (absent) return {};
+  if (absent) return {.may_have_opened_copy = true};
   const Error& error = absent.error();
   if (error.code == ErrorCode::kInvalid) return Observed(OperationCode::kRefused, error.message);
   if (error.code == ErrorCode::kPrecondition) MarkFull(request.node.id, error.message);
@@ -404,7 +405,8 @@ ShardObservation ShardIo::Remove(const Request& request) {
       return Observed(OperationCode::kChanged, "the copy on " + address + " is still changing");
     }
   }
-  if (const ShardId shard = request.at.task().shard; !model::FindShard(request.at.cluster, shard)) {
+  const ShardId shard = request.at.task().shard;
+  if (request.operation.is_own_copy || !model::FindShard(request.at.cluster, shard)) {
     // A copy that was created during a DROP DATABASE can stay listed without its directory, and
     // deleting it can crash the node. So test whether the node can stream it. No file matches the
     // empty database name, so the test ends at the first file.
@@ -414,6 +416,9 @@ ShardObservation ShardIo::Remove(const Request& request) {
     if (checked.outcome == copies::Outcome::kRetry ||
         checked.outcome == copies::Outcome::kPartlyRead)
       return failed({ErrorCode::kUnavailable, checked.reason});
+    if (request.operation.is_own_copy && checked.outcome == copies::Outcome::kRefused) {
+      return Observed(OperationCode::kChanged, "the copy on " + address + " is no longer empty");
+    }
     if (checked.outcome == copies::Outcome::kSourceUnflushed) {
       return Observed(OperationCode::kRefused,
                       address +
@@ -425,7 +430,7 @@ ShardObservation ShardIo::Remove(const Request& request) {
   if (std::string why = WhyOtherDisk(request); !why.empty())
     return failed({ErrorCode::kUnavailable, std::move(why)});
   if (auto fenced = Fence(request.at); fenced.code != OperationCode::kOk) return fenced;
-  const Status removed = env_.copies.Remove(address, request.at.task().shard, request.stop);
+  const Status removed = env_.copies.Remove(address, shard, request.stop);
   return removed ? ShardObservation() : failed(removed.error());
 }
 

@@ -112,6 +112,22 @@ TEST(Sweep, NoJobRecordsACopyThatFailedToOpenAsItsOwn) {
   });
 }
 
+TEST(Sweep, IsNotNeededForAProbeThatNoUploadFollows) {
+  for (const bool is_cancelled : {false, true}) {
+    InWorld([&](World& world) {
+      const ShardId shard = world.AddShard({kA}, 0);
+      const JobId id = StartMove(world, shard);
+      AtStep(world, TaskStep::kCopy, [&] {
+        EXPECT_TRUE(Holds(world, kB, shard));
+        if (is_cancelled) world.Commit(model::CancelTask{id, 0});
+      });
+      EXPECT_EQ(ResultOf(world, id),
+                is_cancelled ? TaskResult::kCancelled : TaskResult::kUnknownCopy);
+      EXPECT_FALSE(Holds(world, kB, shard));
+    });
+  }
+}
+
 TEST(Sweep, DeletesTheCopyOfAnInterruptedProbe) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA}, 10);

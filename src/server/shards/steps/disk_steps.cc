@@ -22,7 +22,10 @@ bool StepMemory::ForgetIfDiskChanged(const TaskInCluster& at) {
   rounds = 0;
   has_upload = is_merged = false;
   const model::NodeDisk* destination = model::DisksOf(at.cluster).Find(at.task().destination);
-  if (destination != nullptr && destination->changed_in > read_as_of) has_sent_files = false;
+  if (destination != nullptr && destination->changed_in > read_as_of) {
+    has_sent_files = false;
+    probed = NodeId();
+  }
   donor = fuller = NodeId();
   return true;
 }

@@ -57,7 +57,16 @@ void StepReplay::Clear() {
 // The step to kCopy records the destination's copy as this task's, which allows its deletion
 // without a comparison. A listing cannot justify that, because it omits a copy that is not open.
 void StepReplay::BeginCopyIfAbsent() {
-  if (IsExpendable() || Ask({Kind::kProbe, task_.destination}) != nullptr) Advance(TaskStep::kCopy);
+  const NodeId node = task_.destination;
+  if (IsExpendable() || memory_.probed == node || Ask({Kind::kProbe, node}) != nullptr) {
+    Advance(TaskStep::kCopy);
+  }
+}
+
+bool StepReplay::DropProbeCopy(Codes accepted) {
+  return memory_.probed == NodeId() ||
+         Ask({.kind = Kind::kRemove, .node = memory_.probed, .is_own_copy = true}, accepted) !=
+             nullptr;
 }
 
 void StepReplay::Copy() {
@@ -67,11 +76,9 @@ void StepReplay::Copy() {
   if (listed == nullptr) return;
   if (listed->code == Code::kOk) {
     if (memory_.has_upload && Owns(memory_.donor)) return CompleteUpload(memory_.donor);
-    // A shared listing may date from the probe, so ask for a new one.
-    if (memory_.rounds == 0 && listed->copy_bytes <= datanode::kBytesWithoutAPointMax) {
-      action_ = TaskRetry{};
-      return;
-    }
+    // Deleting an empty copy, such as that of an earlier leader's probe, cannot drop series.
+    const bool is_empty = listed->copy_bytes <= datanode::kBytesWithoutAPointMax;
+    if (!is_empty && !TakeTurnToDelete(target)) return;
     // Restart the step: the new listing gives the node's size without the deleted copy.
     if (!DropEarlierAttempt()) return;
     if (memory_.rounds >= kRoundsMax) {
@@ -121,7 +128,7 @@ void StepReplay::UploadFromBestDonor() {
         Address(task_.source) + " and restart it, or accept the loss with give-up-shards " +
         std::to_string(task_.shard.value()));
   }
-  Join();
+  if (DropProbeCopy()) Join();
 }
 
 void StepReplay::RefuseUnlessDropped(const std::string& why) {
@@ -133,7 +140,6 @@ void StepReplay::RefuseUnlessDropped(const std::string& why) {
 // then, so the copy is deleted only if a donor has all its values.
 bool StepReplay::DropEarlierAttempt() {
   const NodeId node = task_.destination;
-  if (!TakeTurnToDelete(node)) return false;
   const std::optional<std::uint64_t> surplus = CountSurplus();
   if (!surplus) return false;
   if (*surplus == 0 || IsExpendable()) return Delete(node);

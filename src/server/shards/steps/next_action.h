@@ -84,8 +84,8 @@ struct ShardOperation {
     kTurn,
     kWindow,  ///< Deleting on `node` now cannot hide series (removal_window.h).
     kRank,    ///< Whether another owner's copy is a better one to upload than that on `node`.
-    kProbe,   ///< `node` has no copy, not even one that it does not list.
-    kUpload,  ///< Copies the files from `node` to `target`, which has no copy.
+    kProbe,   ///< `node` has no copy, not even an unlisted one. Leaves an empty copy there.
+    kUpload,  ///< Copies the files from `node` to `target`, whose copy is empty or absent.
     kMerge,   ///< Compares `node` with `target`, and writes to `target` as `mode` says.
     kRemove,  ///< Deletes the files on `node`, which is no owner.
     /// Checks the index of the copy on `node`, which is also the `target`. Repairs it unless `mode`
@@ -118,6 +118,7 @@ struct ShardOperation {
   bool counts_surplus = false;    ///< kMerge: also counts what `node` lacks.
   bool is_provisional = false;    ///< kMerge: see copies::MergeOptions.
   /// kMerge: this task has created the copy on `node`, so the copy has no older files.
+  /// kRemove: the probe has created it, and it must still be empty.
   bool is_own_copy = false;
   bool distrusts_log = false;         ///< kMerge: see copies::MergeOptions.
   std::set<std::string> databases{};  ///< kIndexesAfterDeletion.
@@ -159,6 +160,7 @@ struct ShardObservation {
   Duration took{};
   Duration window_opens_in{};  ///< kOutOfWindow: set if the start of a shard group is a cause.
   bool may_have_opened_copy = false;  ///< kProbe.
+  bool has_touched_target = false;    ///< kUpload.
 };
 
 /// Why a task waits. Each cause has its own bound.
@@ -178,6 +180,9 @@ struct StepMemory {
   bool has_upload = false;
   /// At kClear: a probe may have left a copy open, which is empty or has points of unknown age.
   bool may_have_opened_copy = false;
+  /// The node on which the probe has left an empty copy that no upload has touched. While that copy
+  /// stays empty, Add() records it as unlisted. Lasts into kCopy and kDiscard.
+  NodeId probed{};
   /// An upload has reached the destination, so its copy is this task's. Until then, it may have
   /// files that were put there after the probe. Lasts into kDiscard.
   bool has_sent_files = false;

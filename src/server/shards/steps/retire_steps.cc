@@ -84,6 +84,10 @@ void StepReplay::Discard() {
     // List first: the listing blocks until the node has finished indexing an interrupted upload.
     const ShardObservation* listed = List(node);
     if (listed == nullptr) return;
+    if (memory_.probed == node) {
+      if (DropProbeCopy()) Finish(task_.result, task_.detail);
+      return;
+    }
     if (listed->code == Code::kUnlisted) return LeaveCopy(task_.detail);
     // An interrupted upload leaves an empty copy. To compare it would read the whole source.
     if (MayBeEarlierCopy() && listed->copy_bytes > datanode::kBytesWithoutAPointMax) {

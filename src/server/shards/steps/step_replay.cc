@@ -50,11 +50,20 @@ void StepMemory::Add(ShardObservation observation) {
   using Kind = ShardOperation::Kind;
   using Purpose = ShardOperation::Purpose;
   using enum ShardObservation::Code;
-  const ShardObservation& last = seen.emplace_back(std::move(observation));
+  ShardObservation& last = seen.emplace_back(std::move(observation));
   const ShardOperation& operation = last.operation;
   written += last.merge.written;
   if (last.merge.has_created) created.insert(operation.target);
   may_have_opened_copy = may_have_opened_copy || last.may_have_opened_copy;
+  if (operation.kind == Kind::kProbe && last.code == kOk) probed = operation.node;
+  if (last.has_touched_target) probed = NodeId();
+  if (operation.kind == Kind::kList && operation.node == probed && last.code == kOk) {
+    if (last.copy_bytes <= datanode::kBytesWithoutAPointMax) {
+      last.code = kUnlisted;
+    } else {
+      probed = NodeId();
+    }
+  }
   if (last.code == kNeedsUpload) fuller = operation.node;
   if (operation.kind == Kind::kUpload) {
     if (last.code == kCut) ++cut_uploads;
@@ -77,6 +86,7 @@ StepMemory StepMemory::After(model::TaskStep from, model::TaskStep to) && {
                       has_uploaded_again || (from == TaskStep::kCatchUp && to == TaskStep::kClear)};
   next.disks_as_of = disks_as_of;
   next.has_sent_files = has_sent_files && (to == TaskStep::kCopy || to == TaskStep::kDiscard);
+  if (from != to && (to == TaskStep::kCopy || to == TaskStep::kDiscard)) next.probed = probed;
   // kDelete replays the operations of kRetire, and reuses its proof.
   if (to == TaskStep::kDelete) next.seen = std::move(seen);
   return next;
@@ -237,6 +247,7 @@ void StepReplay::GiveUp(TaskResult result, const std::string& why) {
   // See LeaveCopy(): the sweep then compares the copy, and never merges it.
   if (memory_.may_have_opened_copy && IsShardLive() && Exists(task_.destination) &&
       !Owns(task_.destination)) {
+    if (!DropProbeCopy({Code::kFailed, Code::kNodeDown, Code::kChanged, Code::kRefused})) return;
     return Finish(result, why, Disown(task_.destination, {}, false));
   }
   // The destination's copy may now be the best one. Apply() records it as a surplus copy.

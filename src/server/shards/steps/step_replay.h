@@ -48,6 +48,8 @@ class StepReplay {
   // fill_steps.cc
   void Clear();
   void BeginCopyIfAbsent();
+  /// Deletes the probe's empty copy, if the task has one. That needs no removal window.
+  [[nodiscard]] bool DropProbeCopy(Codes accepted = {});
   void Copy();
   [[nodiscard]] bool DropEarlierAttempt();
   /// How many values of the destination's copy a donor lacks. 0 if any donor has them all.
@@ -61,6 +63,8 @@ class StepReplay {
   [[nodiscard]] bool IsUploadSound(const ShardObservation* check);
   void Admit();
   void CatchUp();
+  /// Gives a copy that has joined early the values of a sound owner other than the source.
+  [[nodiscard]] bool OverwriteFromOtherOwner();
   /// `why_incomplete`: why the destination may lack values; empty if it does not. `unconfirmed` is
   /// as in copies::MergeReport.
   void Leave(Code source, bool is_any_listed, const std::string& why_incomplete,
