@@ -100,7 +100,8 @@ def intercepted(cluster: scenario.Cluster, hook: StepHook, *words: str) -> Itera
                 status, headers, reply = pc.request(leader.http, self.command, self.path, body)
                 hook(step, "after", tool)
                 self.send_response(status)
-                self.send_header("Almanac-Group", headers.get("Almanac-Group", ""))
+                for name in ("Almanac-Group", "Almanac-Members"):
+                    self.send_header(name, headers.get(name, ""))
                 self.send_header("Content-Length", str(len(reply)))
                 self.end_headers()
                 self.wfile.write(reply)
