@@ -6,6 +6,7 @@
 
 #include "base/planted.h"
 #include "base/text/quantities.h"
+#include "model/conditions/doubts.h"
 #include "model/jobs/copy_records.h"
 #include "server/census/shard_notes.h"
 #include "server/placement/capacity.h"
@@ -285,10 +286,34 @@ void StepReplay::CatchUp() {
     action_ = TaskRetry{};
   } else if (missing > 0) {
     GiveUp(TaskResult::kNodeFailed, Address(target) + " still lacks values after every merge");
-  } else {
+  } else if (of_source == Code::kOk || !task_.is_behind || OverwriteFromOtherOwner()) {
     Leave(of_source, is_any_listed, unread != nullptr ? unread->reason : why_incomplete,
           unconfirmed);
   }
+}
+
+// Values have no version, so an owner that may itself have missed writes must not win.
+bool StepReplay::OverwriteFromOtherOwner() {
+  const model::CopyStates& record = model::ObservationsOf(cluster_).copies;
+  for (const NodeId donor : DonorsWithFirst(memory_.donor)) {
+    if (donor == task_.source || IsDisplaced(donor) ||
+        !model::StateOfCopy(record, task_.shard, donor).doubts.empty()) {
+      continue;
+    }
+    const ShardObservation* handoff = Ask({Kind::kHandoff, donor}, {Code::kHidden, Code::kQueued});
+    if (handoff == nullptr) return false;
+    if (handoff->code != Code::kOk) continue;
+    // A merge can undo a client's concurrent overwrite, which the next one then restores.
+    for (unsigned round = 1;; ++round) {
+      const ShardObservation* pass =
+          Ask({Kind::kMerge, donor, task_.destination, Mode::kSourceWins},
+              {Code::kUnlisted, Code::kUnflushed, Code::kNodeDown});
+      if (pass == nullptr) return false;
+      if (pass->code != Code::kOk) break;
+      if (pass->merge.written == 0 || round == kRoundsMax) return true;
+    }
+  }
+  return true;
 }
 
 void StepReplay::Leave(Code source, bool is_any_listed, const std::string& why_incomplete,
