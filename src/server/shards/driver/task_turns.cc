@@ -12,6 +12,10 @@ namespace {
 
 /// The longest time from the start of a busy copy's last tail to the join of its database.
 constexpr std::chrono::milliseconds kReadyAgeMax{2500};
+/// The same for an idle copy, which a backfill can reach while it waits.
+constexpr std::chrono::seconds kIdleAgeMax{5};
+/// Each refresh costs a log entry and a stream for every idle copy.
+constexpr unsigned kIdleRefreshesMax = 4;
 
 }  // namespace
 
@@ -52,9 +56,13 @@ void JobDriver::ReleaseTurns(ActiveTask& active) {
   for (const NodeId turn : std::exchange(active.turns, {})) turns_.erase(turn);
 }
 
+// The tails of many idle copies take longer than kIdleAgeMax themselves. So they are repeated only
+// if that time has also passed since the last of them.
 bool JobDriver::AwaitsRefresh(const TaskInCluster& at) {
   std::vector<ActiveTask*> busy;
+  std::vector<ActiveTask*> aged;
   bool is_stale = false;
+  bool has_fresh_idle = false;
   const auto end = active_tasks_.lower_bound({at.job.id.Next(), 0});
   for (auto entry = active_tasks_.lower_bound({at.job.id, 0}); entry != end; ++entry) {
     const model::ShardTask& task = *at.job.tasks.at(entry->first.second);
@@ -63,9 +71,20 @@ bool JobDriver::AwaitsRefresh(const TaskInCluster& at) {
     }
     ActiveTask& active = *entry->second;
     if (active.is_working || active.memory.must_refresh) return true;
-    if (!active.memory.is_busy || task.is_behind) continue;
-    busy.push_back(&active);
-    is_stale = is_stale || env_.clock.Now() - active.merged_at > kReadyAgeMax;
+    if (task.is_behind) continue;
+    const Duration age = env_.clock.Now() - active.merged_at;
+    if (active.memory.is_busy) {
+      busy.push_back(&active);
+      is_stale = is_stale || age > kReadyAgeMax;
+    } else if (age <= kIdleAgeMax) {
+      has_fresh_idle = true;
+    } else if (active.memory.is_merged && active.memory.refreshes < kIdleRefreshesMax) {
+      aged.push_back(&active);
+    }
+  }
+  for (ActiveTask* active : aged) {
+    active->memory.must_refresh = !has_fresh_idle || active->memory.refreshes == 0;
+    is_stale = is_stale || active->memory.must_refresh;
   }
   for (ActiveTask* active : busy) active->memory.must_refresh = is_stale;
   return is_stale;

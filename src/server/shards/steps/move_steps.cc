@@ -103,14 +103,13 @@ void StepReplay::JoinDatabase() {
   // After a pause or a change of leader, the waiting copies may be too old to answer queries, so
   // they must be merged again.
   if (!memory_.is_merged) return Hold(TaskWait::kCopied);
-  if (memory_.must_refresh || (memory_.joins_alone && memory_.is_busy)) {
+  if (memory_.must_refresh || memory_.joins_alone) {
     const Nodes donors = DonorsWithFirst(memory_.donor);
     Join(donors.empty() ? Lag::kShort : SendTails(donors.front(), nullptr));
     // After a failure, a node may have missed a DELETE, which only the full merge checks.
     if (std::holds_alternative<TaskRetry>(action_)) Hold(TaskWait::kCopied);
     return;
   }
-  if (memory_.joins_alone) return Join();
   for (const NodeId node : DestinationsOfMove()) {
     const ShardObservation* seen = Ask({Kind::kConfirm, node}, {Code::kFailed, Code::kNodeDown});
     if (seen == nullptr) return;

@@ -68,8 +68,10 @@ StepReplay::Lag StepReplay::SendTails(NodeId donor, const ShardObservation* merg
   if (merge != nullptr && IsOutrun(*merge)) return Lag::kBehind;
   Duration previous{};
   for (unsigned tails = memory_.refreshes + 1;; ++tails) {
-    const ShardObservation* tail =
-        Ask({Kind::kMerge, donor, task_.destination, Mode::kTail, Purpose::kRound});
+    const ShardOperation send{Kind::kMerge, donor, task_.destination, Mode::kTail, Purpose::kRound};
+    // An idle shard may never have been written.
+    const bool is_idle = merge == nullptr && !memory_.is_busy;
+    const ShardObservation* tail = is_idle ? Ask(send, {Code::kUnlisted}) : Ask(send);
     if (tail == nullptr) return Lag::kInProgress;
     if (IsOutrun(*tail) || (previous > kLongTail && LagsBy(*tail, previous))) return Lag::kBehind;
     if (!LagsBy(*tail, kShortTail)) return Lag::kShort;
