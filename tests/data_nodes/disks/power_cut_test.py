@@ -12,6 +12,7 @@ import os
 import shutil
 import subprocess
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -113,10 +114,12 @@ class Cuts:
 
     def cut(self, hosts, emptied, victims=None, is_brief=False):
         """Cuts and boots the hosts. The cut must empty files with the pattern `emptied` on each victim."""
+        cut_at = time.time()
         self.cluster.cut(*hosts)
         for host in victims or hosts:
             if not host.blank_files(emptied):
-                raise NothingEmptied(f"{host.node.name}: {emptied}")
+                ages = [round(cut_at - path.stat().st_mtime) for path in Path(host.node.root).glob(emptied)]
+                raise NothingEmptied(f"{host.node.name}: {emptied}, with ages of {ages} s")
         for host in hosts if self.has_script else ():
             self.assertNotIn("cannot", host.repair())
         if len(hosts) == 1 and not is_brief:

@@ -24,20 +24,34 @@ class EarlierCopies(job_kit.JobCase):
         self.assert_stray_stays(heir)
         self.assertEqual((numbers_on(source), numbers_on(heir)), (list(range(1000)), list(EARLIER)))
 
+    def begin_with_unlisted_copy(self, is_flushed=True):
+        source, heir = self.begin_with_copy()
+        if is_flushed:
+            heir.flush_shard(1)
+        heir.stop()
+        volume = volume_kit.save_volume(heir)
+        heir.lose_shards(DATABASE)
+        heir.start()
+        for part in ("data", "wal") if heir.program.is_real else ("data",):
+            shutil.copytree(f"{volume}/{part}/{DATABASE}", f"{heir.root}/{part}/{DATABASE}")
+        self.assertNotIn(1, heir.shards())
+        return source, heir
+
     def test_files_that_the_node_has_not_opened(self):
         for is_flushed in (True, False):
             with self.subTest(is_flushed=is_flushed):
-                source, heir = self.begin_with_copy()
-                if is_flushed:
-                    heir.flush_shard(1)
-                heir.stop()
-                volume = volume_kit.save_volume(heir)
-                heir.lose_shards(DATABASE)
-                heir.start()
-                for part in ("data", "wal"):
-                    shutil.copytree(f"{volume}/{part}/{DATABASE}", f"{heir.root}/{part}/{DATABASE}")
-                self.assertNotIn(1, heir.shards())
-                self.assert_kept(source, heir)
+                self.assert_kept(*self.begin_with_unlisted_copy(is_flushed))
+
+    def test_files_that_the_node_leaves_out_of_its_streams(self):
+        if scenario.REAL:
+            self.skipTest("a real node that lacks descriptors cannot open the copy either")
+        source, heir = self.begin_with_unlisted_copy()
+        disk_kit.cut_streams(heir, 0)
+        job = self.start_move(source, heir)
+        self.wait_job(job, "notices it", lambda state: state["state"] != "running" or "0 files" in state["waiting"])
+        disk_kit.cut_streams(heir, None)
+        self.assertIn("strays merge", self.assert_ends(job, "refused"))
+        self.assertEqual(numbers_on(heir), list(EARLIER))
 
     def test_a_copy_that_failed_to_open(self):
         source, heir = self.begin_with_copy()
