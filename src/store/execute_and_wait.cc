@@ -23,6 +23,12 @@ Result<Executed> ExecuteAndWait(Store& store, const Clock& clock, const model::C
   if (executed && !executed->outcome.ok()) {
     return Fail(ErrorCode::kRejected, executed->outcome.error);
   }
+  // A leader refuses entries while it hands over, or while its disk stalls. The operation belongs
+  // to the next leader, which its caller must be able to tell from an unreachable node.
+  if (!executed && executed.error().code == ErrorCode::kUnavailable &&
+      store.consensus() != nullptr) {
+    executed.error().code = ErrorCode::kNotLeader;
+  }
   return executed;
 }
 

@@ -62,9 +62,14 @@ Status MembershipActions::Change(Call change, RaftId id, std::string_view what) 
   if (!one.owns_lock()) {
     return Fail(ErrorCode::kUnavailable, "another membership change is in progress; try again");
   }
-  return Await<void>(
-      [&](consensus::StatusDone done) { ((*consensus).*change)(id, std::move(done)); },
-      clock_.Now() + kChangeTimeout, what);
+  Status changed =
+      Await<void>([&](consensus::StatusDone done) { ((*consensus).*change)(id, std::move(done)); },
+                  clock_.Now() + kChangeTimeout, what);
+  // This leader is handing over, or has not applied its predecessor's change yet.
+  if (!changed && changed.error().code == ErrorCode::kUnavailable) {
+    changed.error().code = ErrorCode::kNotLeader;
+  }
+  return changed;
 }
 
 }  // namespace almanac::server
