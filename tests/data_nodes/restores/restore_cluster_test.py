@@ -70,7 +70,8 @@ def stopped_at(cluster, number, moment, *words):
                 tools[0].kill()
                 return
             self.send_response(status)
-            self.send_header("Almanac-Group", headers.get("Almanac-Group", ""))
+            for name in ("Almanac-Group", "Almanac-Members"):
+                self.send_header(name, headers.get(name, ""))
             self.send_header("Content-Length", str(len(reply)))
             self.end_headers()
             self.wfile.write(reply)
