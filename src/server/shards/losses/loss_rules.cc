@@ -251,6 +251,11 @@ class LossRules {
       note_.modified_at = 0;
       return;
     }
+    // The note may have followed a new copy before the statistics revealed the loss.
+    if (std::ranges::any_of(copies_, &OwnedCopy::lists_points)) {
+      note_.bytes = 0;
+      note_.modified_at = 0;
+    }
     note_.bytes = std::max(2 * LeastSizeOfLostFiles(), kBytesWithoutAPointMax + 1);
     note_.modified_at = std::max(note_.modified_at, kBeforeAnyFile);
     note_.new_bytes = 0;
