@@ -210,8 +210,8 @@ Status Invocation::MayAuthorize(const std::string& trusted, const std::string& a
 Result<std::string> Invocation::FollowRedirect(const http::ClientResponse& response,
                                                const std::string& from, Deadline deadline,
                                                std::string* path) {
-  auto target =
-      http::ParseRedirect(*response.headers.Get("Location"), flags_.bind_tls ? "https" : "http");
+  auto target = http::ParseRedirect(response.headers.Get("Location").value_or(""),
+                                    flags_.bind_tls ? "https" : "http");
   if (!target) return tl::unexpected(target.error());
   const bool is_voter = std::ranges::count(VotersIn(response.headers), target->address) > 0;
   if (!is_voter && !CheckListed(from, target->address, deadline)) {

@@ -382,7 +382,7 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   if (lacking.size() > merged_values_max) return {kNeedsUpload, "partial write"};
   if (options.missing_max > 0 && lacking.size() > large_gap) return {kNeedsUpload, "a large gap"};
   if (slow.value_time > Duration()) {
-    if (!slow.Write(pair, *source, options.is_round, lacking, clock_, random_, stop))
+    if (!slow.Write({pair, *source, options.is_round}, lacking, clock_, random_, stop))
       report.outcome = kOutrun;
     if (stop.stop_requested() || !source->copies.contains(shard)) return {kRetry, "interrupted"};
     ours = source->copies.at(shard);  // The recheck.

@@ -29,22 +29,28 @@ class SlowMerges {
   Duration compacted_file_time{};
   unsigned rounds = 0;
 
+  struct Merge {
+    const server::copies::Pair& pair;
+    const SimDataNode& source;
+    bool is_round;
+  };
+
   void NoteRead(const server::copies::Pair& pair, Instant now) { ReadAt(pair) = now; }
 
   /// Lets the time pass in which a merge writes `points`, which it has just read. If a round is
   /// outrun, this removes the unwritten points and returns false. The rule is that of RoundPace.
-  bool Write(const server::copies::Pair& pair, const SimDataNode& source, bool is_round,
-             PointSet& points, const Clock& clock, Random& random, const std::stop_token& stop) {
+  bool Write(const Merge& merge, PointSet& points, const Clock& clock, Random& random,
+             const std::stop_token& stop) {
     const auto pause = [&](Duration time) {
       return datanode::PauseUnlessStopped(clock, time, stop).has_value();
     };
     const Instant began = clock.Now();
-    if (is_round) ++rounds;
-    if (is_round && random.Chance(compaction_chance)) pause(compacted_file_time);
-    const Instant counts_from = clock.Now() + (began - ReadAt(pair)) / 10 * 9 - 2 * kWindow;
+    if (merge.is_round) ++rounds;
+    if (merge.is_round && random.Chance(compaction_chance)) pause(compacted_file_time);
+    const Instant counts_from = clock.Now() + (began - ReadAt(merge.pair)) / 10 * 9 - 2 * kWindow;
     const auto count_held = [&] {
-      const auto copy = source.copies.find(pair.shard.id);
-      return copy == source.copies.end() ? 0 : std::ssize(copy->second.points);
+      const auto copy = merge.source.copies.find(merge.pair.shard.id);
+      return copy == merge.source.copies.end() ? 0 : std::ssize(copy->second.points);
     };
     Window window{clock.Now(), count_held()};
     int lost_windows = 0;
@@ -52,7 +58,7 @@ class SlowMerges {
     auto next = points.begin();
     for (; next != points.end() && lost_windows < 2 && pause(value_time * writing_); ++next) {
       ++window.written;
-      if (is_round && clock.Now() >= counts_from) {
+      if (merge.is_round && clock.Now() >= counts_from) {
         if (clock.Now() - window.began < kWindow) continue;
         const bool is_lost = (count_held() - window.held) * 10 >= window.written * 9;
         lost_windows = is_lost ? lost_windows + 1 : 0;
@@ -62,7 +68,7 @@ class SlowMerges {
     --writing_;
     const bool is_complete = next == points.end();
     points.erase(next, points.end());
-    if (is_complete) NoteRead(pair, began);
+    if (is_complete) NoteRead(merge.pair, began);
     return is_complete;
   }
 
