@@ -14,7 +14,7 @@ import job_kit
 import operator_kit as kit
 import scenario
 from backup_kit import WITH_DOUBTS, back_up
-from job_kit import DATABASE, bulk, lines
+from job_kit import DATABASE, bulk, lines, numbers_on
 from scenario import DAY, START, data_node, pc
 
 RATE = 200
@@ -83,6 +83,27 @@ class Backfill(Case):
 
     def test_a_few_writes_after_it_change_nothing(self):
         self.move_during(lambda number: [f"tick v=1i {START + number}"])
+
+    def test_it_reaches_an_idle_shard_whose_copy_waits_for_its_database(self):
+        """Shard 1 is idle, shard 2 was never written, and the rounds of shard 3 delay the join."""
+        (source,) = self.begin(keys=KEYS)
+        self.cluster.must("placement", "together")
+        self.cluster.write_command("CreateShardGroup", Database=DATABASE, Policy="rp", Timestamp=START + DAY)
+        source.write(DATABASE, bulk(2))
+        heir = self.add()
+        job = self.start("drain", source.tcp)
+        self.wait_job(job, "uploads", lambda state: any(
+            task["shard"] == 3 and " sent" in task["detail"] for task in state["tasks"]))
+        source.write(DATABASE, lines(range(1000), 2))
+        self.wait_job(job, "merges", lambda state: state["values-merged"] > 0)
+        source.write(DATABASE, lines(range(1000, 3000), 2))
+        self.wait_job(job, "merges the last shard", lambda state: state["values-merged"] > 1000)
+        source.write(DATABASE, lines(range(1000, 3000)))
+        pc.wait_for("the database joins", lambda: heir in self.owners(), 120, 0.1)
+        self.assertEqual(len(numbers_on(heir)), 3000)
+        self.assertEqual({task["shard"]: task["result"] for task in self.tasks(job)},
+                         {1: "done", 2: "unknown-copy", 3: "done"})
+        self.assertEqual(set(heir.shards()), {1, 3})
 
 
 class Backups(Case):
