@@ -124,11 +124,12 @@ std::unique_ptr<Connection> SpareDialer::Take(const std::string& address,
     return each->address == address && each->connection != nullptr;
   });
   if (found == spares_.end() || stop.stop_requested()) return nullptr;
-  const SparePtr spare = *found;  // A copy, because AddSpare() invalidates the iterator.
+  const auto position = found - spares_.begin();  // AddSpare() invalidates the iterator.
   SparePtr replacement = AddSpare(address);
   if (!replacement) return nullptr;
-  auto taken = std::make_unique<TakenSpare>(*this, *spare, std::move(replacement), stop);
-  std::erase(spares_, spare);
+  const auto spare = spares_.begin() + position;
+  auto taken = std::make_unique<TakenSpare>(*this, **spare, std::move(replacement), stop);
+  spares_.erase(spare);
   changed_.NotifyAll();
   lock.unlock();
   if (!taken->IsOpen()) return nullptr;
