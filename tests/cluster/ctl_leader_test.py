@@ -113,6 +113,14 @@ class TwoClusters(unittest.TestCase):
         self.must("add-meta", self.first.http)
         harness.wait_members(self.cluster.nodes, 3)
 
+    def test_another_cluster_without_a_leader_gets_a_warning(self):
+        self.must("add-meta", self.first.http, bind=self.first.http)
+        self.rest[0].kill()
+        pc.wait_for("the leader is lost", lambda: not self.rest[1].status()["leader"])
+        done = self.cluster.ctl("show", bind=self.all)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn(f"{self.rest[1].http} belongs to another one, which has no leader", done.stderr)
+
     def test_add_meta_founds_nothing_beside_a_member(self):
         self.rest[0].kill()
         pc.wait_for("the leader is lost", lambda: not self.rest[1].status()["leader"])

@@ -64,7 +64,13 @@ CommandResult CheckOneCluster(Invocation& invocation, const ListedServer& chosen
     const ListedServer other =
         known == probed.end() ? ProbeListed(invocation, address, route) : *known;
     if (other.group.empty() || other.group == chosen.group) continue;
-    if (!HasListedLeader(invocation, other)) continue;
+    if (!HasListedLeader(invocation, other)) {
+      // After a recovery this is harmless, but it may also be the real cluster without its quorum.
+      invocation.Warn(
+          "using the cluster of " + chosen.address + "; " + address +
+          " belongs to another one, which has no leader; see docs/tool.md#two-clusters");
+      continue;
+    }
     return NewError(
         {false,
          "-bind lists two clusters that both have a leader: " + chosen.address + " is in group " +
