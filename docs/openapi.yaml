@@ -244,7 +244,9 @@ paths:
       responses:
         "200":
           description: Pass `next` as `after` to continue.
-          headers: *answered
+          headers: &caught-up
+            <<: *answered
+            Almanac-Stale: {description: "`true`: no leader has confirmed this state", schema: {const: "true"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Events"}}}
         "307": {$ref: "#/components/responses/ToLeader"}
         "400": {$ref: "#/components/responses/Error"}
@@ -1576,7 +1578,7 @@ paths:
       responses:
         "200":
           description: "`{}` without users."
-          headers: *answered
+          headers: *caught-up
           content: {application/json: {schema: {$ref: "#/components/schemas/Users"}}}
         "400": {$ref: "#/components/responses/Error"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1612,7 +1614,7 @@ paths:
       responses:
         "200":
           description: "`{}` without roles."
-          headers: *answered
+          headers: *caught-up
           content: {application/json: {schema: {$ref: "#/components/schemas/Roles"}}}
         "404": {$ref: "#/components/responses/Error"}
         "400": {$ref: "#/components/responses/Error"}
