@@ -9,7 +9,7 @@
 #   ping                   in the node's image: succeeds if the node responds
 #
 # In any image, a supplied program runs as: FOLDER/ld.so --library-path FOLDER FOLDER/PROGRAM
-folder=${2:-}
+verb=${1:-} folder=${2:-}
 programs=(bash grep rm sleep tr wc)
 
 supply() {
@@ -40,7 +40,7 @@ ping() {
     [[ $status == 204 ]]
 }
 
-case ${1:-}:$folder in
+case $verb:$folder in
   ping:) ping ;;
   supply:/*) supply ;;
   run:/*)
