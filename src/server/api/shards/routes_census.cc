@@ -63,7 +63,7 @@ boost::json::array AddressesJson(const CensusReport& report, const std::vector<N
   return out;
 }
 
-boost::json::object ShardHealthJson(const CensusReport& report) {
+boost::json::object ShardHealthJson(const CensusReport& report, const model::Cluster& newest) {
   const ShardTally& tally = *report.shards;
   boost::json::array shards;
   for (const ShardFault& fault : tally.faults) {
@@ -83,7 +83,7 @@ boost::json::object ShardHealthJson(const CensusReport& report) {
                                          {"problem", standing.problem}});
   }
   boost::json::array lost;
-  for (const ShardId shard : LostShards(*report.cluster)) lost.emplace_back(shard.value());
+  for (const ShardId shard : LostShards(newest)) lost.emplace_back(shard.value());
   return {{"total", tally.total},
           {"under-replicated", tally.under_replicated},
           {"unavailable", tally.unavailable},
@@ -206,7 +206,7 @@ void ShowShardHealth(const CallPtr& call) {
   ReplyFromCensus(call, [&context, has_files, has_verdicts](const CensusReport& report) {
     // The census's metadata can be seconds old, and a tool must see the newest record.
     const auto cluster = context.store.view()->cluster;
-    boost::json::object health = ShardHealthJson(report);
+    boost::json::object health = ShardHealthJson(report, *cluster);
     if (has_files) health["files"] = FlushedCopiesJson(*cluster);
     if (has_verdicts) {
       const fitness::Judge judge(fitness::Evidence{report, *cluster, context.clock.WallNow()});
