@@ -262,7 +262,11 @@ class StatusScreen {
     const std::size_t shown = Limit(effects.size(), kEffectsMax);
     for (std::size_t i = 0; i < shown; ++i) PrintWrapped("- " + text_of(effects[i]), block, 2);
     if (shown < effects.size()) block << "  " << MoreText(effects.size() - shown) << "\n";
-    PrintWrapped(Fit(AdviceOf(cause), kReasonColumnsMax), block, 2);
+    // A last resort never appears without all the steps that can avoid it.
+    const bool has_last_resort = !JsonObjects(cause, "dangerous").empty();
+    const std::string advice = AdviceOf(cause);
+    PrintWrapped(has_last_resort ? PrintableText(advice) : Fit(advice, kReasonColumnsMax), block,
+                 2);
     PrintCommands(cause, options_.adapt_command,
                   Limit(std::numeric_limits<std::size_t>::max(), kCommandsPerReasonMax), block);
     if (hides_removal) block << "  -v shows how to remove a node that is lost permanently\n";

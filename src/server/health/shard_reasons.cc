@@ -13,6 +13,7 @@
 #include "base/text/shell_word.h"
 #include "datanode/copy_signs.h"
 #include "model/conditions/disks.h"
+#include "model/conditions/observations.h"
 #include "model/events/event_history.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
@@ -322,6 +323,20 @@ std::vector<DangerousCommand> MergesOfLeftCopies(const CensusReport& report,
   return merges;
 }
 
+/// An only copy that a delete has emptied before a restart has the same counters as one that a
+/// write has created again. Only the operator knows which it is.
+std::string AdviceOnDeletes(const model::Cluster& cluster, const std::vector<ShardId>& lost) {
+  const bool may_be_delete = std::ranges::any_of(lost, [&](ShardId id) {
+    const model::ShardNote* note = model::ObservationsOf(cluster).notes.Find(id);
+    return note != nullptr && note->modified_at != 0 &&
+           note->new_bytes > datanode::kBytesWithoutAPointMax &&
+           model::FindShard(cluster, id).owners->size() == 1;
+  });
+  if (!may_be_delete) return "";
+  return "if a DELETE or DROP MEASUREMENT removed all points of a shard just before its node "
+         "stopped, that shard has lost nothing: restore nothing, and run give-up-shards for it; ";
+}
+
 }  // namespace
 
 std::vector<HealthReason> ShardReasons(const CensusReport& report) {
@@ -409,8 +424,8 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
   const std::string way_back =
       disks.empty() ? std::string(kRepeatDrop) +
                           "finish a DROP SHARD with remove-shard -force for each owner; "
-                          "check the owners' disks and logs; stop a node to put its files back, "
-                          "with their modification times; "
+                          "check the owners' disks and logs; stop a node to put its files back "
+                          "in both its dir and its wal-dir, with their modification times; "
                     : "check the owners' disks and logs; stop a node to mount its earlier volume "
                       "in place of the present one; ";
   HealthReason reason{
@@ -418,7 +433,7 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
       "the files of " + NameShards(lost) + " (" +
           NameList("database", databases, kLostDatabasesNamed) +
           ") are gone from every owner, or fail to open" + disks,
-      kRepairFirst + way_back +
+      AdviceOnDeletes(cluster, lost) + kRepairFirst + way_back +
           "otherwise merge the points from a backup or another node's copy; if a query shows that "
           "no point is missing, but this report stays, end it with give-up-shards"};
   reason.hides_points = true;
