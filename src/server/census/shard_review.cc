@@ -112,6 +112,7 @@ class ShardRules {
     const bool was_deleted = std::ranges::any_of(copies_, TestifiesToDelete);
     for (const SeenCopy& copy : copies_) {
       if (was_deleted && !PLANTED(DeleteLooksLikeLoss)) EndRecordOfFiles(copy);
+      if (IsLostLogBack(copy)) EndRecordOfFiles(copy);
       if (copy.is_readable() && !copy.lists_points()) copy.state.held_at = 0;
       NotePoints(copy, copy.listed);
     }
@@ -154,7 +155,12 @@ class ShardRules {
       if (copies_.size() > 1 || !own->is_hot) return own->bytes;
       // No comparison can clear an only copy that a flush has shrunk, so only its files count.
       const ShardCounters* counters = copy.earlier_counters();
-      return counters != nullptr ? std::min(own->bytes, counters->file_bytes) : 0;
+      if (counters == nullptr || counters->file_bytes == 0) return 0;
+      // Logged points add to those files whether or not they were flushed since, so a copy of
+      // exactly that size has returned without its log.
+      const bool has_log =
+          counters->cache_bytes > 0 && counters->log_bytes > datanode::kBytesWithoutAPointMax;
+      return std::min(own->bytes, counters->file_bytes + (has_log ? 1U : 0U));
     }
     std::uint64_t bytes = 0;
     for (const SeenCopy& other : copies_) {
@@ -295,6 +301,21 @@ class ShardRules {
     if (copy.state.held_at != 0 && !copy.lists_points()) return true;
     return copy.had_files() && copy.node.is_newly_read && copy.counters != nullptr &&
            copy.counters->files == 0;
+  }
+
+  /// Whether a lost copy that had no files is back, so that the recorded files were those of its
+  /// replacement. If they were still there, their directory would be newer than the loss.
+  [[nodiscard]] bool IsLostLogBack(const SeenCopy& copy) const {
+    if (!copy.lists_points() || (copy.counters != nullptr && copy.counters->files > 0) ||
+        !copy.had_files()) {
+      return false;
+    }
+    const model::ShardNote* note =
+        model::ObservationsOf(*report_.cluster).notes.Find(copy.state.shard);
+    return note != nullptr && note->presence == model::ShardPresence::kLost &&
+           note->bytes / 2 <= datanode::kBytesWithoutAPointMax &&
+           note->new_bytes > datanode::kBytesWithoutAPointMax && copy.listed->modified_at > 0 &&
+           copy.listed->modified_at <= note->modified_at;
   }
 
   static void EndRecordOfFiles(const SeenCopy& copy) {

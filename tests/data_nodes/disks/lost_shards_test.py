@@ -127,6 +127,49 @@ class LostShards(job_kit.JobCase):
         self.wait_ok()
         self.assertEqual(node.count(DATABASE), 1000)
 
+    def screen(self):
+        return " ".join(self.cluster.ctl("status").stdout.split())
+
+    def test_the_advice_is_printed_whole_and_names_a_delete_as_a_cause(self):
+        self.lose_under_writes(self.begin_noted())
+        self.cluster.let_the_leader_see()
+        self.assertIn(self.wait_lost()["advice"], self.screen())
+        self.assertRegex(self.screen(), "if a DELETE or DROP MEASUREMENT .* wal-dir.* LAST RESORT")
+
+    def test_files_without_their_log_end_no_loss(self):
+        if not scenario.REAL:
+            self.skipTest("it moves the real node's two directories separately")
+        node = self.begin_noted()
+        node.flush_shard(1)
+        self.write(node, range(1000, 1250))
+        self.cluster.let_the_leader_see()
+        data, log = (Path(node.root, part, DATABASE, "rp/1") for part in ("data", "wal"))
+        saved_data, saved_log = Path(node.root, "saved-data"), Path(node.root, "saved-log")
+        disk_kit.restart(node, lambda: (data.rename(saved_data), log.rename(saved_log)))
+        self.assertNotIn("DROP MEASUREMENT", self.wait_lost()["advice"])
+        disk_kit.restart(node, lambda: saved_data.rename(data))
+        self.assert_stays_lost()
+        disk_kit.restart(node, lambda: (shutil.rmtree(log), saved_log.rename(log)))
+        self.wait_ok()
+        self.assertEqual(node.count(DATABASE), 1250)
+
+    def test_a_log_is_put_back_after_its_replacement_was_flushed(self):
+        node = self.begin_noted()
+        put_back = self.lose_under_writes(node)
+        node.flush_shard(1)
+        self.assert_stays_lost()
+        disk_kit.restart(node, put_back)
+        self.wait_ok()
+        self.cluster.let_the_leader_see()
+        self.assertEqual(codes(status(self.cluster)), set())
+        self.assertEqual(node.count(DATABASE), 1000)
+
+    def test_a_backup_right_after_giving_up_has_no_doubt(self):
+        self.lose_under_writes(self.begin_noted())
+        backup_kit.back_up(self.cluster, status=3)
+        self.cluster.must("give-up-shards", "-all")
+        backup_kit.back_up(self.cluster)
+
     def test_a_repair_ends_a_loss_although_a_write_reaches_the_copy_first(self):
         if not scenario.REAL:
             self.skipTest("the fake does not count the writes that reach no copy")

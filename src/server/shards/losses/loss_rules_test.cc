@@ -66,7 +66,8 @@ class ShardLedgerTest : public ::testing::Test {
           .cache_bytes = *bytes_ - file_bytes_,
           .file_bytes = file_bytes_,
           .files = file_bytes_ > 0 ? 1U : 0U,
-          .cache_writes = !has_begun_empty_ && *bytes_ > file_bytes_ ? 1U : 0U};
+          .cache_writes = !has_begun_empty_ && *bytes_ > file_bytes_ ? 1U : 0U,
+          .log_bytes = *bytes_ - file_bytes_};
     }
     const CopyReview last = has_one_leader_ && report_.review ? *report_.review : CopyReview();
     report_ = {cluster_, {DataNodeReport()}, nullptr};
@@ -192,6 +193,32 @@ TEST_F(ShardLedgerTest, ALossLastsUntilAllFilesOpen) {
     bytes_ = file_bytes_ = bytes;
     EXPECT_EQ(Review(), bytes == 100'000 ? "written" : "lost");
   }
+}
+
+TEST_F(ShardLedgerTest, ALossLastsUntilTheLogReturnsToo) {
+  has_one_leader_ = true;
+  file_bytes_ = 60'000;
+  LoseTheShard();
+  Restart();
+  bytes_ = file_bytes_;
+  EXPECT_EQ(Review(), "lost");
+  Restart();
+  bytes_ = 100'000;
+  EXPECT_EQ(Review(), "written");
+}
+
+TEST_F(ShardLedgerTest, ALogThatReturnsDoesNotLackTheFilesOfItsReplacement) {
+  LoseTheShard();
+  const std::int64_t old = modified_;
+  Write(file_bytes_ = 1000);
+  EXPECT_EQ(Review(), "lost");
+  Restart();
+  bytes_ = 100'000;
+  file_bytes_ = 0;
+  modified_ = old;
+  EXPECT_EQ(Review(), "written");
+  Observe();
+  EXPECT_EQ(fitness::TallyShards(report_).unavailable, 0U);
 }
 
 TEST_F(ShardLedgerTest, AWriteBeforeTheCommitDoesNotHideALoss) {
