@@ -133,7 +133,7 @@ class LostShards(job_kit.JobCase):
     def test_the_advice_is_printed_whole_and_names_a_delete_as_a_cause(self):
         self.lose_under_writes(self.begin_noted())
         self.cluster.let_the_leader_see()
-        self.assertIn(self.wait_lost()["advice"], self.screen())
+        self.assertIn("but this report stays, end it with give-up-shards", self.screen())
         self.assertRegex(self.screen(), "if a DELETE or DROP MEASUREMENT .* wal-dir.* LAST RESORT")
 
     def test_files_without_their_log_end_no_loss(self):
@@ -146,7 +146,7 @@ class LostShards(job_kit.JobCase):
         data, log = (Path(node.root, part, DATABASE, "rp/1") for part in ("data", "wal"))
         saved_data, saved_log = Path(node.root, "saved-data"), Path(node.root, "saved-log")
         disk_kit.restart(node, lambda: (data.rename(saved_data), log.rename(saved_log)))
-        self.assertNotIn("DROP MEASUREMENT", self.wait_lost()["advice"])
+        self.assertNotIn("DROP MEASUREMENT", self.wait_lost()["do"])
         disk_kit.restart(node, lambda: saved_data.rename(data))
         self.assert_stays_lost()
         disk_kit.restart(node, lambda: (shutil.rmtree(log), saved_log.rename(log)))
