@@ -106,6 +106,20 @@ class Backfill(Case):
         self.assertEqual(set(heir.shards()), {1, 3})
 
 
+class LateWrites(Case):
+    def test_they_are_merged_during_the_grace(self):
+        owners = self.begin(2, keys={"move-grace": "10m"})
+        heir = self.add()
+        job = self.start_move(owners[0], heir)
+        self.wait_step(job, "catch-up")
+        for end in (2000, 3000):
+            for owner in owners:  # As from a node that has routed the write before the join.
+                owner.write_shard(DATABASE, 1, lines(range(end - 1000, end)))
+            pc.wait_for("the new owner has the write", lambda: heir.count(DATABASE) == end, 30, 0.2)
+        self.wait_job(job, "still waits", lambda state: "move-grace" in state["waiting"])
+        self.assertEqual(self.job(job)["values-merged"], 2000)
+
+
 class Backups(Case):
     def values_in(self, backup, measurement):
         return [value for (series, _, _), value in backup.values().items() if series == measurement]

@@ -162,6 +162,30 @@ TEST(BusyMoves, OneBackfillDoesNotOutrunARound) {
   });
 }
 
+TEST(BusyMoves, ALateWriteIsMergedDuringTheGraceWhichThenBeginsAgain) {
+  for (const bool has_write : {false, true}) {
+    InWorld([&](World& world) {
+      const ShardId shard = world.AddShard({kA, kC}, 10);
+      model::StartJob start{.tasks = {LargeMove(shard, kA, kB)}};
+      start.grace = Duration(seconds(60)).count();
+      for (int i = 0; has_write && i < 100; ++i) world.Write(shard, seconds(8));
+      const JobId job(world.Commit(start).value);
+      RunUntilTaskIs(world, job, [](const auto& task) { return task.step == TaskStep::kCatchUp; });
+      world.RunFor(seconds(12));
+      EXPECT_EQ(world.merged_values, has_write ? 100U : 0U);
+      EXPECT_EQ(world.MissingPoints(), 0U);
+      // Another merge of the unchanged copy would outlast the grace.
+      world.comparison_time = seconds(100);
+      world.RunFor(seconds(has_write ? 56 : 47));
+      world.comparison_time = Duration();
+      EXPECT_THAT(world.driver().Activity(job)[0], HasSubstr("move-grace"));
+      EXPECT_EQ(TaskOf(world, job).step, TaskStep::kCatchUp);
+      world.RunFor(seconds(6));
+      EXPECT_EQ(TaskOf(world, job).step, TaskStep::kRetire);
+    });
+  }
+}
+
 TEST(BusyMoves, ADatabaseJoinsOnlyWithTheBackfillOfAnIdleCopy) {
   InWorld([](World& world) {
     const ShardId idle = world.AddShard({kA}, 10);

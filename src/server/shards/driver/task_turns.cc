@@ -22,6 +22,7 @@ constexpr unsigned kIdleRefreshesMax = 4;
 // Listings need the turn too, because they block during an upload.
 JobDriver::Turns JobDriver::TurnsOf(const ShardOperation& operation) {
   using enum ShardOperation::Kind;
+  if (operation.kind == kList && operation.is_provisional) return {};  // See PostponedLook().
   if (operation.kind == kUpload) return {operation.target};
   if (operation.kind == kList || operation.kind == kProbe || operation.kind == kRemove ||
       operation.kind == kIndexesAfterDeletion) {

@@ -24,10 +24,49 @@ constexpr std::chrono::seconds kWithdrawalGraceMax{2};
 constexpr std::chrono::seconds kQueuesSpacingMax{20};
 /// Limits the log lines when many tasks wait for one node.
 constexpr std::chrono::milliseconds kBetweenRetryLogs{200};
+constexpr Duration kFirstLookAfter = std::chrono::seconds(1);
+/// The looks of many tasks share a listing of up to this age.
+constexpr Duration kLookListingAgeMax = std::chrono::milliseconds(500);
 
 auto FindTurn(std::vector<ShardObservation>& seen) {
   return std::ranges::find(seen, ShardOperation::Kind::kTurn,
                            [](const ShardObservation& each) { return each.operation.kind; });
+}
+
+/// Whether the operation lists or merges during a grace (MergeLateWrites() in fill_steps.cc).
+bool IsLook(model::TaskStep step, const ShardOperation& operation) {
+  return step == model::TaskStep::kCatchUp && operation.is_provisional &&
+         operation.kind != ShardOperation::Kind::kGrace;
+}
+
+/// A look takes no turn, because the wait for one could outlast the grace. It yields to uploads,
+/// which would block it, and is dropped when the grace has ended.
+std::optional<ShardObservation> PostponedLook(const JobDriver& driver, const ShardOperation& look,
+                                              Duration grace_left) {
+  using Code = ShardObservation::Code;
+  if (grace_left <= Duration::zero()) return ShardObservation{look, Code::kFailed};
+  const bool is_blocked = driver.IsUploadingTo(look.node) ||
+                          (look.target != NodeId() && driver.IsUploadingTo(look.target));
+  if (!is_blocked) return std::nullopt;
+  return ShardObservation{.operation = look, .code = Code::kNotYet, .pause = kFirstLookAfter};
+}
+
+/// The wait for the kGrace that ends `seen`. Provisional ones divide a grace into parts, each of
+/// which triples the time waited so far. The first part sets `ends`, and the last one waits for it.
+Duration PartOfGrace(const std::vector<ShardObservation>& seen, Duration grace, Instant now,
+                     Instant& ends) {
+  Duration waited{};
+  Duration part = kFirstLookAfter;
+  for (std::size_t i = 0; i + 1 < seen.size(); ++i) {
+    const ShardOperation& earlier = seen[i].operation;
+    if (earlier.kind != ShardOperation::Kind::kGrace || !earlier.is_provisional) continue;
+    waited += part;
+    part = 2 * waited;
+  }
+  // A merge can undo a concurrent overwrite, which must reach the donor before the last merge.
+  if (waited == Duration::zero() || seen[seen.size() - 2].merge.written > 0) ends = now + grace;
+  const Duration left = std::max<Duration>(ends - now, Duration::zero());
+  return seen.back().operation.is_provisional ? std::min(part, left) : left;
 }
 
 /// The action must be a command.
@@ -121,6 +160,15 @@ std::optional<Duration> JobDriver::Act(const TaskInCluster& at, ActiveTask& acti
   }
   TaskAction action = NextAction(at, active.memory, config_.move_grace, config_.capacity_percent);
   if (const auto* operation = std::get_if<ShardOperation>(&action)) {
+    if (IsLook(active.step, *operation)) {
+      std::unique_lock lock(mutex_);
+      const Duration grace_left = active.timed_wait_ends - env_.clock.Now();
+      lock.unlock();
+      if (auto postponed = PostponedLook(*this, *operation, grace_left)) {
+        active.memory.Add(std::move(*postponed));
+        return std::nullopt;
+      }
+    }
     return Perform(at, active, *operation, stop);
   }
   if (auto* retry = std::get_if<TaskRetry>(&action)) return Retry(at, active, std::move(*retry));
@@ -191,11 +239,13 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, ActiveTask& 
   const Duration grace = active.step == model::TaskStep::kWithdraw
                              ? std::min<Duration>(GraceOf(at.job), kWithdrawalGraceMax)
                              : GraceOf(at.job);
-  active.freshness.since = active.freshness.landed_by = env_.clock.Now() + grace;
+  const Instant now = env_.clock.Now();
+  const Duration wait = PartOfGrace(memory.seen, grace, now, active.timed_wait_ends);
+  active.freshness.since = active.freshness.landed_by = now + wait;
+  if (operation.is_provisional) active.freshness.since -= kLookListingAgeMax;
   active.timed_wait = TimedWait::Cause::kGrace;
-  active.timed_wait_ends = active.freshness.landed_by;
   active.is_waiting = true;
-  return grace;
+  return wait;
 }
 
 std::optional<Duration> JobDriver::Retry(const TaskInCluster& at, ActiveTask& active,

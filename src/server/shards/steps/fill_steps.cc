@@ -3,9 +3,11 @@
 //
 // The steps that give a shard a new owner: clear, copy, admit and catch up.
 #include <algorithm>
+#include <functional>
 
 #include "base/planted.h"
 #include "base/text/quantities.h"
+#include "datanode/data_node_rpc.h"
 #include "model/conditions/doubts.h"
 #include "model/jobs/copy_records.h"
 #include "server/census/shard_notes.h"
@@ -20,6 +22,44 @@ namespace {
 constexpr std::chrono::seconds kDropLag{2};
 /// The limit on restarts of a step that has not failed, as when client writes race with a merge.
 constexpr unsigned kRoundsMax = 10;
+/// A look that takes this long and finds nothing is the last one.
+constexpr std::chrono::seconds kCostlyLook{5};
+
+using AskOperation = std::function<const ShardObservation*(
+    ShardOperation, std::initializer_list<ShardObservation::Code>)>;
+
+/// A write that was routed before the join can reach the donor after the last tail. So the task
+/// *looks* for such writes 1, 3, 9 and 27 s into the grace, within its first half. A look lists the
+/// donor, and merges only if the size of its copy has changed. It compares, because a tail would
+/// repeat all writes since the join. Failures are left to the merges after the grace.
+///
+/// `ask` is StepReplay::Ask(). Returns false if that has set the action.
+bool MergeLateWrites(const TaskInCluster& at, NodeId donor, Duration move_grace,
+                     const AskOperation& ask) {
+  using Kind = ShardOperation::Kind;
+  using enum ShardObservation::Code;
+  if (donor == NodeId() || at.task().is_behind) return true;
+  const Duration grace = at.job.grace > 0 ? Duration(at.job.grace) : move_grace;
+  const auto attempt = [&](ShardOperation operation) -> const ShardObservation* {
+    operation.is_provisional = true;
+    return ask(std::move(operation),
+               {kUnlisted, kUnflushed, kNodeDown, kFailed, kNeedsUpload, kTypeConflict, kRefused});
+  };
+  std::uint64_t merged_bytes = at.task().bytes;
+  for (const int second : {1, 3, 9, 27}) {
+    if (std::chrono::seconds(second) >= grace / 2) break;
+    if (attempt({Kind::kGrace}) == nullptr) return false;
+    const ShardObservation* listed = attempt({Kind::kList, donor});
+    if (listed == nullptr) return false;
+    const auto [less, more] = std::minmax(listed->copy_bytes, merged_bytes);
+    if (listed->code != kOk || more - less <= datanode::kBytesWithoutAPointMax) continue;
+    const ShardObservation* pass = attempt({Kind::kMerge, donor, at.task().destination});
+    if (pass == nullptr) return false;
+    if (pass->merge.written == 0 && pass->took > kCostlyLook) break;
+    if (pass->code == kOk) merged_bytes = listed->copy_bytes;
+  }
+  return true;
+}
 
 }  // namespace
 
@@ -232,7 +272,12 @@ void StepReplay::Admit() {
 void StepReplay::CatchUp() {
   const NodeId source = task_.source;
   const NodeId target = task_.destination;
-  if (!Barrier(Reach::kRunningNodes) || !Grace()) return;
+  const Nodes donors = DonorsWithFirst(memory_.donor);
+  const bool looks = memory_.rounds == 0 && !donors.empty() && !MayUploadAgainFrom(donors.front());
+  const NodeId watched = looks ? donors.front() : NodeId();
+  const auto ask = [this](ShardOperation look, Codes codes) { return Ask(std::move(look), codes); };
+  if (!Barrier(Reach::kRunningNodes)) return;
+  if (!MergeLateWrites({cluster_, job_, position_}, watched, move_grace_, ask) || !Grace()) return;
   Checkpoint();
   std::string why_incomplete;
   if (Owns(source)) {
@@ -251,7 +296,7 @@ void StepReplay::CatchUp() {
   std::uint64_t missing = 0;
   std::uint64_t written = 0;
   std::string unconfirmed;
-  for (const NodeId donor : DonorsWithFirst(memory_.donor)) {
+  for (const NodeId donor : donors) {
     const Mode mode = donor != source  ? Mode::kAddMissing
                       : awaits_handoff ? Mode::kTail
                                        : Mode::kSourceWins;
