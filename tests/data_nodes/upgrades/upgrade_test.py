@@ -300,7 +300,7 @@ class Restores(UpgradeCase):
             self.upgrade(server)
             self.cluster.wait_equal()
         self.lead(leader)
-        pc.wait_for("the feature level rises", lambda: leader.state()["feature_level"] > self.level)
+        pc.wait_for("the feature level rises", lambda: leader.state()["feature_level"] == leader.supported_level())
 
     def assert_restored(self, *names):
         for name in names:
@@ -322,7 +322,7 @@ class Restores(UpgradeCase):
         with restore_kit.intercepted(self.cluster, hook, *self.restore_as("copy")) as tool:
             _, errors = tool.communicate(timeout=150)
         self.assertEqual((tool.returncode, upgraded), (0, [when]), errors)
-        self.assertGreater(self.cluster.leader().state()["feature_level"], self.level)
+        self.assertEqual(self.cluster.leader().state()["feature_level"], self.cluster.leader().supported_level())
         self.assert_restored("copy")
 
     def test_the_old_tool_loads_its_plan_after_a_rolling_upgrade(self):
