@@ -44,8 +44,8 @@ class SlowJobs(job_kit.JobCase):
         pc.wait_for("new bytes count as progress", lambda: stalled_seconds() < 1, 20, 0.2)
         self.assertEqual(self.job(number)["tasks"][0]["step"], "copy")
         tool = [os.path.join(harness.BIN, "influxd-ctl"), "-bind", self.cluster.nodes[0].http]
-        with Terminal([*tool, "jobs", "show", str(number), "-wait", "50s"], {"TERM": "xterm"}) as terminal:
-            self.assertRegex(terminal.expect(" left"), r"\[[#.]+\] \d+% .* KiB/s, about \w+ left")
+        with Terminal([*tool, "jobs", "show", str(number), "-wait", "50s"], {"TERM": "xterm"}, 100) as terminal:
+            self.assertRegex(terminal.expect("KiB/s"), r"\[[#.]+\] \d+% .*, about \w+ left.* KiB/s")
         self.cluster.must("jobs", "pause", str(number))
         self.assertNotIn("/s", self.cluster.must("jobs", "show", str(number)))
 

@@ -208,10 +208,11 @@ TEST_F(FileCopiesTest, AnUploadCarriesNoDeletedPoint) {
   Fill(s_, Integers("m#!~#v", 0, 10));
   Fill(s_, Integers("m#!~#w", 0, 10)).Delete("m#!~#w", {0, 3});
   EXPECT_EQ(Upload().outcome, Outcome::kTombstones);
-  EXPECT_EQ(Upload().outcome, Outcome::kRetry);  // It has a copy now.
+  EXPECT_TRUE(d_.copy->Values().empty());
   ASSERT_TRUE(copies_->Remove("d", shard_.id, {}));
   ASSERT_EQ(Upload({.omits_tombstoned = true}).outcome, Outcome::kDone);
   EXPECT_EQ(Merge({.mode = Mode::kSourceWins}).written, 6U);
+  EXPECT_EQ(Upload().outcome, Outcome::kRetry);  // It has a copy with files now.
   EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
 }
 
