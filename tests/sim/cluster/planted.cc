@@ -27,7 +27,7 @@ constexpr Bug kBugs[] = {
     {"LostAnswerMeansNotDone", "a client reports a command with a lost response as not applied", 1},
     {"SequenceUsedTwice", "a client gives two commands the same id", 1},
     {"CommandWithoutId", "a client retries a command without an id", 1},
-    {"FirstSequenceGivenUp", "a client waits forever for its lost first command", 1},
+    {"FirstSequenceGivenUp", "a client waits forever for its lost first command", 71},
     // Routes and polls.
     {"UnknownCalledNotDone", "a server reports an unknown outcome as not applied", 1},
     {"AnswerEncodedForEver", "polls receive the bytes of an older state", 1},
@@ -54,7 +54,7 @@ constexpr Bug kBugs[] = {
     {"RemovedStaysListed", "a removed server stays in the metadata", 1},
     {"RemovalLeftHalfDone", "a new leader does not resume a removal", 25},
     {"AloneMeansRemoved", "an isolated member concludes that it was removed", 1},
-    {"NewcomerUnheard", "a lagging member ignores a newly joined leader", 92},
+    {"NewcomerUnheard", "a lagging member ignores a newly joined leader", 76},
     {"PromotedBeforeCaughtUp", "a learner becomes a voter before it has caught up", 0,
      "AdmissionTest.IsAskedToHoldItsMembershipBeforeItIsPromoted"},
     // Shard jobs.
