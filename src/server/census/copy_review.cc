@@ -78,9 +78,20 @@ class ClusterReview {
   [[nodiscard]] model::CopyState WithOwnChanges(const model::CopyState& committed) const {
     const auto found = last_.changes.find({committed.shard, committed.node});
     if (found == last_.changes.end()) return committed;
-    if (is_same_term_) return Amended(committed, found->second, LogIndex());
-    // Another leader may have changed the copy since, so an old finding is only a suspicion now.
     model::CopyChange change = found->second;
+    if (is_same_term_) {
+      // A rejection that was committed since the last review replaces that review's missed writes.
+      const model::Doubt* rejection = FindRejection(committed);
+      const model::CopyState known = StateOfCopy(model::ObservationsOf(*last_.cluster).copies,
+                                                 committed.shard, committed.node);
+      if (rejection != nullptr && FindRejection(known) == nullptr) {
+        std::erase_if(change.opened, [](const model::Doubt& doubt) {
+          return doubt.cause == DoubtCause::kMissedWrites;
+        });
+      }
+      return Amended(committed, change, LogIndex());
+    }
+    // Another leader may have changed the copy since, so an old finding is only a suspicion now.
     change.closed.clear();
     if (cluster_.feature_level() >= model::NoteCopies::kLevel) change.held_at.reset();
     for (model::Doubt& doubt : change.opened) {

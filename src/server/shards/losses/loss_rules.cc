@@ -261,6 +261,8 @@ class LossRules {
     note_.new_bytes = 0;
     AdvanceTime();
     for (const OwnedCopy& copy : copies_) {
+      // A repair can precede this entry. ReviewReturn() judges that copy by its statistics.
+      if (FindRejection(copy.reviewed) != nullptr || WasRepaired(copy)) continue;
       // A replica may have lost its points long before the last one did.
       if (copies_.size() > 1 && copy.lists_points() &&
           FindDoubt(copy.reviewed, DoubtCause::kUnopened) == nullptr) {
@@ -272,7 +274,10 @@ class LossRules {
 
   [[nodiscard]] bool IsOlderThanLoss(const OwnedCopy& copy) const {
     const std::int64_t time = copy.listed->modified_at;
-    return time > 0 && time <= note_.modified_at && (copy.started() == 0 || time < copy.started());
+    const model::Doubt* rejection = FindRejection(copy.reviewed);
+    const std::int64_t started =
+        copy.started() == 0 && rejection != nullptr ? rejection->started : copy.started();
+    return time > 0 && time <= note_.modified_at && (started == 0 || time < started);
   }
 
   /// A process that fails to open a copy rejects all its writes. So whatever the next process has

@@ -23,14 +23,19 @@
 namespace almanac::server {
 namespace {
 
-/// One node with one shard. Each review is the first of a new leader, unless `has_one_leader_`.
+/// One shard, whose owners all behave alike.
+/// Each review is the first of a new leader, unless `has_one_leader_`.
 class ShardLedgerTest : public ::testing::Test {
  protected:
-  ShardLedgerTest() {
-    Commit(model::CreateDataNode{"a:8086", "a:8088"});
-    Commit(model::CreateDatabase{"db", model::RetentionPolicySpec{"rp", 0, 0, 1}});
+  explicit ShardLedgerTest(std::uint8_t replicas = 1) {
+    for (std::uint64_t id = 1; id <= replicas; ++id) {
+      const std::string host = std::to_string(id) + ".invalid";
+      Commit(model::CreateDataNode{host + ":8086", host + ":8088"});
+      owners_.emplace_back(id);
+    }
+    Commit(model::CreateDatabase{"db", model::RetentionPolicySpec{"rp", 0, 0, replicas}});
     Commit(model::CreateShardGroup{"db", "rp", 0});
-    Commit(model::RecordDisk{kNode, 0, epoch_});
+    for (const NodeId id : owners_) Commit(model::RecordDisk{id, 0, epoch_});
     Restart();
   }
 
@@ -51,7 +56,7 @@ class ShardLedgerTest : public ::testing::Test {
     modified_ = ++wall_;
   }
 
-  void Observe() {
+  void Observe(bool has_missed_write = false) {
     const auto time = [](std::int64_t second) { return WallTime{second * 1'000'000'000}; };
     std::map<ShardId, datanode::HeldShard> listed;
     if (bytes_) listed[kShard] = {kNode, "hot", FormatGoTime(time(modified_)), *bytes_, ""};
@@ -70,12 +75,16 @@ class ShardLedgerTest : public ::testing::Test {
           .log_bytes = *bytes_ - file_bytes_};
     }
     const CopyReview last = has_one_leader_ && report_.review ? *report_.review : CopyReview();
-    report_ = {cluster_, {DataNodeReport()}, nullptr};
+    report_ = {cluster_, {}, nullptr};
     report_.taken_at_wall = time(++wall_);
-    report_.nodes[0].node.id = kNode;
-    report_.nodes[0].listing = std::make_shared<const ShardListing>(listing);
-    report_.nodes[0].reading = {std::make_shared<const datanode::NodeStatistics>(statistics),
-                                Instant()};
+    for (const NodeId id : owners_) {
+      DataNodeReport& node = report_.nodes.emplace_back();
+      node.node.id = id;
+      node.listing = std::make_shared<const ShardListing>(listing);
+      if (!has_statistics_) continue;
+      node.reading = {std::make_shared<const datanode::NodeStatistics>(statistics), Instant()};
+    }
+    if (has_missed_write) report_.missed_writes = {MissedWrite{kShard, kNode}};
     report_.review = std::make_shared<const CopyReview>(ReviewCopies(last, report_));
   }
 
@@ -104,7 +113,9 @@ class ShardLedgerTest : public ::testing::Test {
   static constexpr ShardId kShard{1};
   std::shared_ptr<const model::Cluster> cluster_ =
       model::BootstrapCluster({}, "m", "m", model::kSupportedLevel);
+  std::vector<NodeId> owners_;
   CensusReport report_;
+  bool has_statistics_ = true;
   std::optional<std::uint64_t> bytes_;
   std::uint64_t file_bytes_ = 0;
   std::uint64_t epoch_ = 1;
@@ -315,6 +326,58 @@ TEST_F(ShardLedgerTest, ALossEndsWithItsGroup) {
   Commit(model::DeleteShardGroup{"db", "rp", ShardGroupId(1)});
   EXPECT_TRUE(LostShards(*cluster_).empty());
   EXPECT_EQ(Review(), "none");
+}
+
+/// All owners reject a shard that no listing has shown, and restart before its loss is committed.
+class RejectedReplicasTest : public ShardLedgerTest {
+ protected:
+  RejectedReplicasTest() : ShardLedgerTest(3) {
+    has_one_leader_ = true;
+    EXPECT_EQ(Review(), "none");
+    Observe(/*has_missed_write=*/true);
+    for (const NodeId id : owners_) {
+      model::CopyChange change{kShard, id};
+      change.held_at = 1;
+      change.opened = {NewRejection(report_, StartOf(*report_.nodes[0].reading.value))};
+      Commit(model::NoteCopies{.changes = {change}});
+    }
+    Observe();
+    Restart();
+  }
+};
+
+TEST_F(RejectedReplicasTest, AnUncommittedMissedWriteDoesNotEraseARejection) {
+  const model::CopyState state = StateOfCopy(report_, *cluster_, kShard, kNode);
+  EXPECT_NE(FindRejection(state), nullptr);
+}
+
+TEST_F(RejectedReplicasTest, ARepairBeforeTheCommitLeavesNoLoss) {
+  bytes_ = 100'000;
+  Write(100);
+  EXPECT_EQ(Review(), "written");
+  EXPECT_EQ(Review(), "written");
+}
+
+TEST_F(RejectedReplicasTest, ARepairCountsOnceTheStatisticsShowIt) {
+  bytes_ = 100'000;
+  Write(100);
+  has_statistics_ = false;
+  EXPECT_EQ(Review(), "lost");
+  has_statistics_ = true;
+  EXPECT_EQ(Review(), "written");
+  EXPECT_EQ(Review(), "written");
+}
+
+TEST_F(RejectedReplicasTest, CopiesThatWritesHaveCreatedAgainStayLost) {
+  for (const bool has_statistics : {false, true}) {
+    has_statistics_ = has_statistics;
+    Write(100'000);
+    EXPECT_EQ(Review(), "lost");
+  }
+  Restart();
+  EXPECT_EQ(Review(), "lost");
+  Write(1'000'000);
+  EXPECT_EQ(Review(), "lost");
 }
 
 }  // namespace
