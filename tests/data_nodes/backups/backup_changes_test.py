@@ -218,11 +218,13 @@ class Changes(unittest.TestCase):
             (shard,) = cluster.shards("db")
             queue = {"node": str(cluster.node_id(receiver)), "shardID": str(shard)}
             cluster.write_command("UpdateDataNode", ID=cluster.node_id(sender), HTTPAddr=address, TCPAddr=sender.tcp)
+            cluster.let_the_leader_see()   # The leader reads a new node once, even without node-statistics.
+            asked.clear()
             self.assertEqual(list(back_up(cluster, "-wait", "7s", status=WITH_DOUBTS).doubts), [shard])
             # After 0, 1 and 3 seconds. The wait ends after 7, and the flushes then need the statistics too.
             self.assertEqual(set(asked), {"/debug/vars", "/query"})
             for times in asked.values():
-                self.assertIn(sum(when < asked["/debug/vars"][0] + 6.9 for when in times), (2, 3))
+                self.assertIn(sum(when < asked["/debug/vars"][0] + 6.9 for when in times), (2, 3), asked)
             with paused_backup(cluster, "Waiting up to", "-wait", "1h") as (_, ended):
                 restore_kit.drop(cluster, "db")
             self.assertEqual(ended[0], 0, ended[1])
