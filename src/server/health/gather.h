@@ -53,8 +53,8 @@ struct HealthSources {
 /// Never blocks.
 [[nodiscard]] ClusterFacts GatherCluster(const HealthSources& sources);
 
-/// Asks every member in turn whether it is up: for callers who are told so, where no leader is. On
-/// a worker; takes a second for each that is down.
+/// Asks all members in parallel whether they are up, for a status without a leader. Call it on a
+/// worker; it takes at most 1.5 s.
 void AskMembers(const HealthSources& sources, HealthFacts* facts);
 
 }  // namespace almanac::server
