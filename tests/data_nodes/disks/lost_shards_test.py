@@ -143,6 +143,7 @@ class LostShards(job_kit.JobCase):
         node.flush_shard(1)
         self.write(node, range(1000, 1250))
         self.cluster.let_the_leader_see()
+        self.cluster.wait_files_recorded(node, 1)   # Only the statistics tell the log from the files.
         data, log = (Path(node.root, part, DATABASE, "rp/1") for part in ("data", "wal"))
         saved_data, saved_log = Path(node.root, "saved-data"), Path(node.root, "saved-log")
         disk_kit.restart(node, lambda: (data.rename(saved_data), log.rename(saved_log)))
