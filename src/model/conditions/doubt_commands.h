@@ -23,8 +23,12 @@ struct Doubt {
   LogIndex opened_in{};      ///< The entry that opened or renewed it; 0 until that is committed.
   std::int64_t seen_at = 0;  ///< When the leader last saw the cause, in Unix nanoseconds.
   JobId last_job{};          ///< The newest job at that time. Only a later job can close the doubt.
-  std::int64_t started = 0;  ///< When the node's process had started, by its clock; 0 if unknown.
-  std::uint64_t bytes = 0;   ///< For a copy that failed to open: the size that it should have.
+  /// When the node's process had started, by its clock; 0 if unknown. kMissedWrites has it only if
+  /// that process has rejected the leader's empty write, because the copy failed to open.
+  std::int64_t started = 0;
+  /// For a copy that failed to open: the size that it should have. For kUnloaded: the size of the
+  /// largest other owner's files, which must shrink to show a delete.
+  std::uint64_t bytes = 0;
   friend bool operator==(const Doubt&, const Doubt&) = default;
 };
 

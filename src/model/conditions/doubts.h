@@ -50,7 +50,7 @@ enum class DoubtCause : std::uint32_t {
   kRecreated = 5,       ///< A suspicion: it was empty or absent when its node started.
   kUnopened = 6,        ///< Its node has started without it. Opening it whole closes the doubt.
   /// Its node has opened it without its files, and no delete explains that. It closes when the copy
-  /// leaves NodeDisk::unloaded.
+  /// leaves NodeDisk::unloaded, or when the other owners' files shrink as after a delete.
   kUnloaded = 7,
   kLostPoints = 8,  ///< Its node lists it again, but without its earlier points.
 };

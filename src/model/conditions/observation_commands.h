@@ -122,7 +122,9 @@ enum class ShardPresence : std::uint32_t {
 struct ShardNote {
   ShardId shard{};
   ShardPresence presence = ShardPresence::kWritten;
-  std::uint64_t bytes = 0;  ///< Of the largest copy before any loss, within a factor of two.
+  /// Of the largest copy, within a factor of two. Once lost, twice the least size of a copy that
+  /// has returned with its files.
+  std::uint64_t bytes = 0;
   /// Its files were last modified then; once lost, before then. Unix nanoseconds on a data node.
   std::int64_t modified_at = 0;
   /// Handoff for it was dropped, and no later comparison has found its replicas equal.
