@@ -220,11 +220,12 @@ Result<UniqueFd> StartConnectTcp(const SocketAddress& to) {
   return fd;
 }
 
-Status ConnectOutcome(int fd) {
+Status ConnectOutcome(int fd, int* error_number) {
   int error = 0;
   socklen_t length = sizeof error;
   if (::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &length) != 0) error = errno;
   if (error == 0) return {};
+  if (error_number != nullptr) *error_number = error;
   return Fail(ErrorCode::kUnavailable, "connect: " + std::generic_category().message(error));
 }
 

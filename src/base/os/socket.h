@@ -92,7 +92,8 @@ void SetUserTimeout(int fd, std::chrono::milliseconds timeout);
 [[nodiscard]] Result<std::optional<UniqueFd>> AcceptTcp(int listener);
 /// Starts to connect; the socket is writable once it is known how that went (see ConnectOutcome).
 [[nodiscard]] Result<UniqueFd> StartConnectTcp(const SocketAddress& to);
-[[nodiscard]] Status ConnectOutcome(int fd);
+/// On a failure, `*error_number` gets the errno. The socket reports it only once.
+[[nodiscard]] Status ConnectOutcome(int fd, int* error_number = nullptr);
 /// Connects and hangs up again: whether anybody listens at `to`. Blocks, for `patience` at most.
 [[nodiscard]] Status ProbeTcp(const SocketAddress& to, std::chrono::milliseconds patience);
 /// Where a socket is bound: how a caller that listened on port 0 learns its port.

@@ -4,10 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <system_error>
 #include <utility>
-
-#include <sys/socket.h>
 
 #include "base/limits.h"
 
@@ -15,13 +12,6 @@ namespace almanac::consensus::raft {
 namespace {
 
 constexpr std::chrono::seconds kAddressTimeMin{1};
-
-/// The errno of a finished connect(), or 0.
-int TakeConnectError(int fd) {
-  int error = 0;
-  socklen_t length = sizeof error;
-  return ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &length) == 0 ? error : errno;
-}
 
 }  // namespace
 
@@ -123,10 +113,10 @@ void Dial::OnReady() {
 }
 
 void Dial::OnConnected() {
-  if (const int error = TakeConnectError(connecting_.get()); error != 0) {
-    if (error == ECONNREFUSED) ++closed_ports_;
-    return TryNext(
-        Error{ErrorCode::kUnavailable, "connect: " + std::generic_category().message(error)});
+  int error_number = 0;
+  if (const Status connected = ConnectOutcome(connecting_.get(), &error_number); !connected) {
+    if (error_number == ECONNREFUSED) ++closed_ports_;
+    return TryNext(connected.error());
   }
   Allow(AddressTime(), &Dial::OnLateAddress);
   if (environment_.tls == nullptr) {
