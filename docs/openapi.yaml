@@ -1889,7 +1889,7 @@ components:
               position: {type: integer}
               state: {enum: [queued, running, done, failed, cancelled]}
               step: {type: string}
-              result: {type: string, description: See docs/shards.md.}
+              result: {type: string, description: See docs/shard_jobs.md#results.}
               detail: {type: string}
               missing-values: {type: integer}
               differing-values: {type: integer}
