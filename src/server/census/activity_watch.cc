@@ -37,6 +37,24 @@ std::map<ShardId, std::uint64_t> PointsStoredBetween(const datanode::NodeStatist
   return stored;
 }
 
+/// For a reading that no other will follow, and whose faults would therefore never end. Failed
+/// writes end with their process, and every fault ends when the reading is too old to describe it.
+std::shared_ptr<const NodeActivity> WithoutOutdatedFaults(
+    std::shared_ptr<const NodeActivity> activity, const DataNodeReport& node, Instant now) {
+  const bool is_old = now - activity->asked_at > kBaselineLife;
+  const bool ends_writes = is_old || node.presence.returned_at > activity->asked_at;
+  if (!(ends_writes && activity->write_fault) && !(is_old && !activity->pending.empty())) {
+    return activity;
+  }
+  NodeActivity rest = *activity;
+  rest.write_fault.reset();
+  if (is_old) {
+    rest.pending.clear();
+    rest.stalled.clear();
+  }
+  return std::make_shared<const NodeActivity>(std::move(rest));
+}
+
 }  // namespace
 
 std::uint64_t ActivityWatch::WatchedNode::Count(const model::Cluster& cluster,
@@ -170,6 +188,9 @@ void ActivityWatch::Fill(CensusReport* report) {
   for (DataNodeReport& node : report->nodes) {
     WatchedNode& watched = nodes_[node.node.id];
     if (node.is_hung) watched.hung_at = report->taken_at;
+    if (!is_periodic_ && watched.activity) {
+      watched.activity = WithoutOutdatedFaults(watched.activity, node, report->taken_at);
+    }
     node.activity = watched.activity;
     node.activity_problem = watched.problem;
     node.hides_statistics = watched.is_hidden;

@@ -90,6 +90,30 @@ class ActivityWatchTest : public ::testing::Test {
   datanode::NodeStatistics node_;
 };
 
+TEST_F(ActivityWatchTest, WithoutPeriodicReadsAFaultDoesNotOutlastItsEvidence) {
+  const auto fail = [this] {
+    FailInLog(5);
+    queue().bytes_written += 100;
+    queue().disk_bytes += 100;
+    ++queue().failed;
+  };
+  for (const bool is_periodic : {true, false}) {
+    watch_ = ActivityWatch(is_periodic);
+    ASSERT_TRUE(After(2, fail).write_fault);
+    report_.taken_at = now_ + 60s;
+    EXPECT_TRUE(After(0).write_fault);
+    report_.nodes[0].presence.returned_at = now_ + 1s;
+    EXPECT_EQ(After(0).write_fault.has_value(), is_periodic);
+    EXPECT_FALSE(After(0).pending.empty());
+
+    ASSERT_TRUE(After(2, fail).write_fault);
+    report_.taken_at = now_ + 121s;
+    EXPECT_EQ(After(0).write_fault.has_value(), is_periodic);
+    EXPECT_EQ(After(0).pending.empty(), !is_periodic);
+    report_.taken_at = now_;
+  }
+}
+
 TEST_F(ActivityWatchTest, RatesSurviveARestartAndTheHistoryKeepsAnHour) {
   const auto work = [this] {
     Store(500);

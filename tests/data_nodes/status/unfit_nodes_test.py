@@ -14,7 +14,7 @@ import gateway_kit
 import operator_kit as kit
 import scenario
 import volume_kit
-from job_kit import DATABASE, lines
+from job_kit import DATABASE, bulk, lines
 from scenario import pc
 from status_kit import codes, status, wait_status
 
@@ -92,6 +92,23 @@ class UnfitNodes(gateway_kit.GatewayCase):
         for _ in range(3):
             self.assertIn("shards-under-replicated", codes(status(self.cluster)))
             self.assertEqual(self.readiness(node.tcp), "ok")
+
+    def test_without_periodic_statistics_a_restart_still_ends_failed_writes(self):
+        self.form(kit.QUICK, {"verify-interval": "0s", "node-statistics": "off"})
+        full, other = self.add(has_small_disk=True), self.add()
+        self.cluster.create_database(DATABASE, 2)
+        other.write(DATABASE, lines(range(4000)), consistency="all")
+        self.cluster.let_the_leader_see()
+        disk_kit.fill(full)
+
+        def fails_writes():
+            other.write(DATABASE, bulk()[:20])
+            self.cluster.ctl("maintenance", "start", other.tcp, "-dry-run")   # The leader reads the statistics.
+            return self.readiness(full.tcp) == "writes-failing"
+        pc.wait_for("the node is barred", fails_writes, 60, 1)
+        disk_kit.restart(full, lambda: disk_kit.free(full))
+        self.wait_readiness(full, "ok", seconds=pc.Exactly(60))
+        self.assertEqual(full.count(DATABASE), 4000)
 
     def holder(self):
         owners = [lease["owner"] for lease in self.cluster.leader().get_json("/leases")["leases"]]

@@ -335,7 +335,8 @@ class CopyScenario {
 
   void ExpectAllReady() {
     for (const Host& each : cluster_.hosts) {
-      checker_.Expect(Name(cluster_.ReadinessOf(each)) == "ok", each, "is not ready in the end");
+      const std::string answer(Name(cluster_.ReadinessOf(each)));
+      checker_.Expect(answer == "ok", each, "is not ready in the end, but " + answer);
     }
   }
 
