@@ -49,8 +49,8 @@ class FlushProof {
 
   /// On a quick node, the request for the caller's stream also serves as the second flush.
   [[nodiscard]] ResponseResult Run() {
-    auto first = Request(kSinceNever);
-    if (!first) return first;
+    auto first = Request(options_.accepts_one_flush ? options_.since : kSinceNever);
+    if (!first || (options_.accepts_one_flush && (*first)->is_quick())) return first;
     if (const Status read = (*first)->Discard(); !read) return tl::unexpected(read.error());
     const bool has_flushed = (*first)->is_quick();
     if (has_flushed) {

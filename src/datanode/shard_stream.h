@@ -57,6 +57,9 @@ struct StreamOptions {
   /// Whether the files must hold all that the node had accepted before Open(). Every stream makes
   /// the node try a flush, but it silently skips its cache while another flush runs.
   bool proves_flush = true;
+  /// With `proves_flush`: one quick flush is enough. It shows that the node can flush the shard,
+  /// but may only have finished an earlier attempt, so the files can lack newer points.
+  bool accepts_one_flush = false;
   /// How long to repeat a flush that fails. A healthy node can refuse for 10 s.
   Duration flush_patience = std::chrono::seconds(15);
   /// Whether one more request, which flushes, checks at the end that the node still has the shard:

@@ -136,9 +136,9 @@ class SlowNode : public ::testing::Test, public Dialer {
       });
     });
   }
-  Status Prove() {
+  Status Prove(bool accepts_one_flush = false) {
     return Run([&] {
-      const StreamOptions options{.since = kNever};
+      const StreamOptions options{.since = kNever, .accepts_one_flush = accepts_one_flush};
       return RequestBackupAfterFlush(client_, "d", kSlowShard, options)
           .and_then([](const auto& response) { return response->Discard(); });
     });
@@ -260,6 +260,13 @@ TEST_F(SlowNode, AnUploadFailsIfTheShardOpensWithoutItsFiles) {
 TEST_F(SlowNode, AQuickNodeProvesAFlushWithTwoRequests) {
   EXPECT_TRUE(Prove());
   EXPECT_EQ(backups_, 2);
+}
+
+TEST_F(SlowNode, OneFlushIsAcceptedOnlyIfTheNodeHasNotSkippedIt) {
+  EXPECT_TRUE(Prove(/*accepts_one_flush=*/true));
+  EXPECT_EQ(backups_, 1);
+  flush_time_ = milliseconds(1057);
+  EXPECT_FALSE(Prove(/*accepts_one_flush=*/true));
 }
 
 TEST_F(SlowNode, HandshakesDoNotCountTowardsTheProofOfAFlush) {

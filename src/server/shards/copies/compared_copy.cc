@@ -12,9 +12,14 @@ constexpr int kSearchAttemptsMax = 4;
 
 }  // namespace
 
-Status ComparedCopy::Scan(Evidence evidence, const FileFilter& is_needed) {
+Status ComparedCopy::Scan(Evidence evidence, const FileFilter& is_needed,
+                          std::optional<Digest> expected) {
   const Status guarded = has_scanned_ ? Status() : reader_.EnsureSafeToFlush();
-  Result<KnownFiles> files = guarded.and_then([&] { return reader_.Scan(evidence, is_needed); });
+  Result<KnownFiles> files =
+      guarded.and_then([&] { return expected ? reader_.Recognize(*expected) : std::nullopt; })
+          .and_then([&](std::optional<KnownFiles> recognized) {
+            return recognized ? *std::move(recognized) : reader_.Scan(evidence, is_needed);
+          });
   const bool may_be_absent = side_ == Side::kDestination && (is_absent_ || !has_scanned_);
   has_scanned_ = true;
   is_absent_ = may_be_absent && !files && files.error().code == ErrorCode::kNotFound;

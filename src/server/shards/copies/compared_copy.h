@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -32,8 +33,10 @@ class ComparedCopy {
       : operation_(operation), side_(side), reader_(operation, node) {}
 
   /// Updates files(). If the destination has no copy of the shard yet, that is not an error:
-  /// files() is empty and is_absent() is true.
-  [[nodiscard]] Status Scan(Evidence evidence, const FileFilter& is_needed = nullptr);
+  /// files() is empty and is_absent() is true. If the files have the digest `expected`, it only
+  /// recognizes them (see CopyReader::Recognize()).
+  [[nodiscard]] Status Scan(Evidence evidence, const FileFilter& is_needed = nullptr,
+                            std::optional<Digest> expected = std::nullopt);
   /// Opens cursors for a merge join on files(), from the index `first_joined` on. The earlier files
   /// are the *unjoined* files, which only SearchUnjoinedFiles() reads.
   [[nodiscard]] Result<FileCursors> OpenJoin(std::size_t first_joined);

@@ -3,6 +3,7 @@
 #include "server/shards/copies/comparison.h"
 
 #include <algorithm>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -90,9 +91,23 @@ class Comparison {
     return options_.is_round && options_.is_provisional;
   }
 
-  Attempt<> Scan(Side side, Evidence needed, const FileFilter& is_needed = nullptr) {
-    const Status scanned = copies_[side].Scan(needed, is_needed);
+  Attempt<> Scan(Side side, Evidence needed, const FileFilter& is_needed = nullptr,
+                 std::optional<Digest> expected = std::nullopt) {
+    const Status scanned = copies_[side].Scan(needed, is_needed, expected);
     return scanned ? Attempt<>() : ReadFailure(scanned.error(), side);
+  }
+
+  /// The files that both copies have if nothing has changed since a small upload between them.
+  /// Finding those files is then enough on a side whose node need not confirm its stream: the
+  /// result rests only on what that copy has.
+  [[nodiscard]] std::optional<Digest> UploadedFiles(Side side) const {
+    const auto& uploads = operation_.task.small_uploads;
+    const auto upload = uploads.find(options_.explains_missing ? pair_.source : pair_.destination);
+    if (upload == uploads.end() || is_witnessed_[side]) return std::nullopt;
+    const bool may_match = side == Side::kSource
+                               ? options_.explains_missing
+                               : DigestOfFiles(copies_.source.files()) == upload->second;
+    return may_match ? std::optional(upload->second) : std::nullopt;
   }
 
   void RequireWitness(Side side) {
@@ -107,14 +122,16 @@ class Comparison {
     const Evidence of_destination = options_.is_proof ? Evidence::kFresh : evidence();
     Attempt<> step = scans_source_last() ? Scan(Side::kDestination, of_destination) : Attempt<>();
     if (!step) return step;
-    const Status scanned = copies_.source.Scan(evidence());
+    const Status scanned = copies_.source.Scan(evidence(), nullptr, UploadedFiles(Side::kSource));
     if (!scanned) return FirstReadFailure(scanned.error());
     // What the source receives from here on is left to the next comparison.
     report_.source_version = copies_.source.reader().WholeVersion();
     delivery_ = copies_.source.reader().AsDelivery();
     LimitRound();
     rechecked_at_ = delivery_.read_at;  // A stream shows the files as they were at its start.
-    if (!scans_source_last()) step = Scan(Side::kDestination, of_destination);
+    if (!scans_source_last()) {
+      step = Scan(Side::kDestination, of_destination, nullptr, UploadedFiles(Side::kDestination));
+    }
     for (int joins = 0; step && joins < kJoinsMax; ++joins) {
       const Attempt<JoinPlan> plan = Prepare();
       if (!plan) return tl::unexpected(plan.error());

@@ -66,11 +66,12 @@ std::optional<HeldShard> CopyReader::Listing() const {
 }
 
 Result<std::optional<KnownFiles>> CopyReader::Walk(SkippedFiles& skipped, const Relay& relay,
-                                                   const FileVisitor& visitor) {
+                                                   const FileVisitor& visitor,
+                                                   datanode::StreamOptions options) {
   FileWalk walk(operation_, node(), last_.files);
-  if (Status opened = walk.Open({.since = skipped.since, .confirms_end = !claim_}); !opened) {
-    return tl::unexpected(opened.error());
-  }
+  options.since = skipped.since;
+  options.confirms_end = options.confirms_end && !claim_;
+  if (Status opened = walk.Open(std::move(options)); !opened) return tl::unexpected(opened.error());
   if (claim_ && counts_files_first_) {
     claim_->counters =
         operation_.shared.witness.ReadCounters(operation_.client, node(), key_.second);
@@ -245,6 +246,17 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
     hold = std::move(*held);
   }
   return KeepsChanging();
+}
+
+Result<std::optional<KnownFiles>> CopyReader::Recognize(Digest expected) {
+  scanned_at_ = operation_.client.clock().Now();
+  SkippedFiles none;
+  auto walked = Walk(none, nullptr, nullptr, {.accepts_one_flush = true, .confirms_end = false});
+  if (!walked) return walked;
+  std::optional<KnownFiles>& files = *walked;
+  if (!files || DigestOfFiles(*files) != expected) return std::nullopt;
+  Remember(std::move(*files), /*is_whole=*/false, std::nullopt);
+  return last_.files;
 }
 
 Result<KnownFiles> CopyReader::Stream(const Relay& relay, const FileVisitor& visitor) {

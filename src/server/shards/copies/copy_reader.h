@@ -46,6 +46,9 @@ class CopyReader {
   /// it is set. They hold all that the node had accepted only if confirmation() says so.
   /// kUnknownOutcome, besides the errors of the witness: the node keeps cutting its streams.
   [[nodiscard]] Result<KnownFiles> Scan(Evidence evidence, const FileFilter& is_needed = nullptr);
+  /// Streams the files with one request, where Scan() needs three. Returns them only if they have
+  /// that digest. The copy then has those files, but it may have more.
+  [[nodiscard]] Result<std::optional<KnownFiles>> Recognize(Digest expected);
   /// For the last Scan(). It is never a contradiction.
   [[nodiscard]] const datanode::StreamConfirmation& confirmation() const { return confirmation_; }
   /// VersionOf() the last Scan(), for a deletion. Empty unless those files are the whole copy.
@@ -94,7 +97,8 @@ class CopyReader {
   /// The files that arrive. Lone tombstones go to the files of `skipped`. Nothing if one has no
   /// file there.
   [[nodiscard]] Result<std::optional<KnownFiles>> Walk(SkippedFiles& skipped, const Relay& relay,
-                                                       const FileVisitor& visitor);
+                                                       const FileVisitor& visitor,
+                                                       datanode::StreamOptions options = {});
   /// `listing` is from before the scan.
   void Remember(KnownFiles files, bool is_whole, std::optional<HeldShard> listing);
   [[nodiscard]] tl::unexpected<Error> KeepsChanging() const;

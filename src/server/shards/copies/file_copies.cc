@@ -107,7 +107,11 @@ class FileRelay {
     if (!uploaded) return Rejection(uploaded.error());
     CopyReader destination(operation_, pair_.destination);
     destination.Assume(uploaded_, sent_at_);
-    if (omitted_.empty()) operation_.task.deliveries[{pair_.source, pair_.destination}] = delivery_;
+    if (!omitted_.empty()) return {};
+    operation_.task.deliveries[{pair_.source, pair_.destination}] = delivery_;
+    if (!uploaded_.empty() && bytes_ < operation_.shared.tuning.listed_bytes()) {
+      operation_.task.small_uploads[pair_.destination] = DigestOfFiles(uploaded_);
+    }
     return {};
   }
 

@@ -63,6 +63,7 @@ std::size_t TaskMemory::CountContained(const KnownFiles& ours, const std::string
 
 void TaskMemory::Forget(const std::string& node) {
   files.erase(node);
+  small_uploads.erase(node);
   std::erase_if(deliveries, [&](const auto& entry) { return entry.first.second == node; });
   std::erase_if(findings, [&](const Containment& finding) { return finding.node == node; });
 }

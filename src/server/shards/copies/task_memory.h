@@ -57,6 +57,9 @@ struct TaskMemory {
   std::deque<Containment> findings{};         ///< The newest first.
   /// By source and destination.
   std::map<std::pair<std::string, std::string>, Delivery> deliveries{};
+  /// By node: the digest of the small copy that the task has uploaded, until it writes to that
+  /// copy.
+  std::map<std::string, Digest> small_uploads{};
   /// The digests of two copies in which a join has found no difference, the lower one first.
   std::set<std::pair<Digest, Digest>> equal_copies{};
   std::set<Digest> checked{};  ///< The files whose blocks have all passed their checksums.

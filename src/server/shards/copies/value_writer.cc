@@ -96,6 +96,7 @@ Attempt<> ValueWriter::Flush() {
       return tl::unexpected(Failure{Outcome::kRetry, std::move(why)});
     }
   }
+  operation_.task.small_uploads.erase(destination_);
   const Instant began = client_.clock().Now();
   Status step = client_.WriteShard(destination_, operation_.shard.id, std::exchange(points_, {}));
   Resize(std::exchange(bytes_, 0), client_.clock().Now() - began);
