@@ -40,6 +40,7 @@ void ExpectFullCoverage(const std::set<std::string>& coverage) {
   for (const std::string task :
        {"move", "add", "drop", "repair", "compare", "retire", "erase", "refill"})
     expect("task " + task);
+  expect("late write");
   for (const std::string step : {"clear", "copy", "join", "catch-up", "retire"}) {
     for (const char* fault : {"cancel", "new-leader", "clock-jump"})
       expect(fault + (" job " + step));

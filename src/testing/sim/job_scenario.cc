@@ -21,6 +21,8 @@ namespace {
 constexpr std::uint64_t kScenarioNodes = 5;
 constexpr std::int64_t kScenarioGroupNanos = Duration(std::chrono::hours(1)).count();
 constexpr std::chrono::milliseconds kScenarioTick{50};
+/// With this grace, a task looks twice for late writes after its join.
+constexpr std::chrono::seconds kScenarioLongGrace{8};
 /// Longer than all the waits of a job together.
 constexpr std::chrono::minutes kScenarioPatience{30};
 
@@ -62,7 +64,9 @@ class JobScenario {
         random_(world.random()),
         trace_(trace),
         disks_(world),
-        checker_(world) {}
+        checker_(world) {
+    if (seed % 11 == 0) world.SetGrace(kScenarioLongGrace);
+  }
 
   ScenarioResult Run() && {
     checker_.on_entry = [this](const auto& before, const auto& command) {
@@ -74,6 +78,7 @@ class JobScenario {
     strikes_left_ = 1;
     CleanUp();
     checker_.CheckEnd();
+    if (world_.late_values > 0) coverage_.insert("late write");
     return {std::move(checker_.violations), std::move(coverage_)};
   }
 

@@ -400,6 +400,7 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   }
   report.written = lacking.size();
   merged_values += report.written;
+  if (options.is_provisional && !options.is_round) late_values += report.written;
   return report;
 }
 

@@ -74,6 +74,8 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   void ChangeLeader();
   /// Moves the leaders' wall clock, but not those of the data nodes.
   void JumpClock(Duration by) { leader_clock_.offset += by; }
+  /// Replaces kGrace for the drivers of later leaders.
+  void SetGrace(Duration grace) { config_.move_grace = grace; }
   /// Turns verification on, with a new leader. With an interval of 0, it only keeps the notes.
   void Verify(bool repairs, std::optional<Duration> interval = std::nullopt);
   /// What a round of the census would report now.
@@ -102,6 +104,7 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   Duration comparison_time{};
   ShardId large_shard{};  ///< Its comparisons take kGrace, so that other tasks wait for it.
   std::uint64_t merged_values = 0;
+  std::uint64_t late_values = 0;  ///< Those of them that were merged during a grace.
   Duration upload_time_max = std::chrono::milliseconds(400);
   std::uint64_t merged_values_max = 1'000'000;  ///< More are a partial write.
   /// Replaces a merge's `missing_max` if that is set.
