@@ -61,6 +61,23 @@ struct SeenCopy {
     const std::uint64_t writes = has_only_empty_writes ? 0 : counters->cache_writes;
     return counters->files == 0 && counters->cache_bytes < 8 * std::max(counters->points, writes);
   }
+  /// Whether the observations have met the write that creates the copy. A node holds back its
+  /// listing and its statistics while it creates one, so they often show that very moment. It needs
+  /// `counters` and `listed`.
+  [[nodiscard]] bool is_being_created() const {
+    return counters->files == 0 && counters->stored == 0 && !HasReplayedLog(*counters) &&
+           !HasUnloadedLog(*counters) && listed->modified_at > StartOf(*node.statistics);
+  }
+  /// Whether it may be in that state, but only the statistics of its new process can tell.
+  [[nodiscard]] bool awaits_statistics() const {
+    return node.statistics == nullptr &&
+           (node.listing->follows_absence || listed->seen_since >= node.listing->asked_at);
+  }
+  [[nodiscard]] bool was_listed_empty() const {
+    const auto& earlier = node.earlier.listing;
+    const ListedCopy* own = earlier ? earlier->Find(state.shard) : nullptr;
+    return own != nullptr && !own->has_error && !own->has_points();
+  }
   [[nodiscard]] Instant read_at() const { return node.report->reading.asked_at; }
   [[nodiscard]] const ShardCounters* earlier_counters() const {
     const Sighting& earlier = node.earlier;
@@ -113,7 +130,9 @@ class ShardRules {
     for (const SeenCopy& copy : copies_) {
       if (was_deleted && !PLANTED(DeleteLooksLikeLoss)) EndRecordOfFiles(copy);
       if (IsLostLogBack(copy)) EndRecordOfFiles(copy);
-      if (copy.is_readable() && !copy.lists_points()) copy.state.held_at = 0;
+      if (copy.is_readable() && !copy.lists_points() && !copy.awaits_statistics()) {
+        copy.state.held_at = 0;
+      }
       NotePoints(copy, copy.listed);
     }
     for (const SeenCopy& copy : copies_) {
@@ -263,7 +282,8 @@ class ShardRules {
     if (copy.node.may_have_restarted) {
       const bool had_points =
           copy.had_files() || (held_at != 0 && held_at < StartOf(*copy.node.statistics));
-      if (had_points && (copy.counters == nullptr || HasBegunEmpty(*copy.counters))) {
+      if (had_points &&
+          (copy.counters == nullptr || HasBegunEmpty(*copy.counters) || copy.is_being_created())) {
         Open(copy, kRecreated);
         copy.state.held_at = 0;
       }
@@ -298,7 +318,7 @@ class ShardRules {
         copy.node.earlier_files.unloaded.contains(copy.state.shard)) {
       return false;
     }
-    if (copy.state.held_at != 0 && !copy.lists_points()) return true;
+    if (copy.state.held_at != 0 && !copy.lists_points() && !copy.was_listed_empty()) return true;
     return copy.had_files() && copy.node.is_newly_read && copy.counters != nullptr &&
            copy.counters->files == 0;
   }
