@@ -124,6 +124,23 @@ class ClusterReview {
     }
   }
 
+  // The files of one owner end a loss. Its copy then lacks the later points, and the others lack
+  // the earlier ones, although a repair during the loss may have closed all their doubts.
+  void SuspectAfterLoss(ShardId shard, std::vector<ReviewedCopy>& copies) const {
+    if (!is_same_term_ || copies.size() < 2) return;
+    const model::ShardNote* before = model::ObservationsOf(*last_.cluster).notes.Find(shard);
+    if (before == nullptr || before->presence != model::ShardPresence::kLost ||
+        before->new_bytes <= datanode::kBytesWithoutAPointMax) {
+      return;
+    }
+    const model::ShardNote* now = model::ObservationsOf(cluster_).notes.Find(shard);
+    if (now == nullptr || now->presence != model::ShardPresence::kWritten) return;
+    for (ReviewedCopy& copy : copies) {
+      if (FindRejection(copy.state) != nullptr) continue;
+      OpenDoubt(copy.state, NewDoubt(report_, DoubtCause::kMissedWrites));
+    }
+  }
+
   [[nodiscard]] EqualityProofs ProofsOf(ShardId shard) {
     if (!repairs_) repairs_ = LastRepairs(cluster_);
     EqualityProofs proofs{.verdict = model::ObservationsOf(cluster_).verdicts.Find(shard)};
@@ -149,6 +166,7 @@ class ClusterReview {
       copies.push_back({&node->second, WithOwnChanges(StateOfCopy(record, shard.id, node->first))});
     }
     AdoptReleasedMarks(copies);
+    SuspectAfterLoss(shard.id, copies);
     bool has_doubt = false;
     for (ReviewedCopy& copy : copies) {
       for (auto [each, end] = missed_.equal_range(shard.id); each != end; ++each) {
