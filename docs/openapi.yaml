@@ -682,6 +682,13 @@ paths:
           description: Adds the key `verdicts`. A follower redirects such a request to the leader.
           schema: {type: boolean, default: false}
           example: true
+        - name: losses
+          in: query
+          description: >-
+            First examines the data nodes that have just returned, and adds to `lost` the losses that are not recorded yet.
+            A follower redirects such a request to the leader.
+          schema: {type: boolean, default: false}
+          example: true
       responses:
         "200":
           description: As this server sees it.

@@ -72,7 +72,7 @@ almanac_data_node_test(hidden_points_test 600 long)
 # The fake counts no failed writes.
 almanac_scenario(real_nodes_unseen_copies_test unseen_copies_test 400 "real-nodes;long" --nodes real)
 almanac_data_node_test(index_test 900 long)
-almanac_data_node_test(lost_shards_test 400 long)
+almanac_data_node_test(lost_shards_test 600 long)
 almanac_data_node_test(node_faults_test 180 long)
 almanac_data_node_test(refill_waits_test 900 long)
 almanac_data_node_test(struck_jobs_test 900 long)

@@ -102,8 +102,13 @@ datanode::Witness::Histories ReadFileHistories(Invocation& invocation,
 }
 
 std::set<ShardId> ReadLostShards(Invocation& invocation, const CurrentMetadata& metadata) {
-  const boost::json::object health = ReadShardHealth(
-      invocation, metadata, "", "cannot ask for lost shards, so one may pass for never written");
+  boost::json::object health =
+      ReadShardHealth(invocation, metadata, "?losses=true",
+                      "cannot ask the leader for lost shards, so a recent loss may go unnoticed");
+  if (health.empty()) {
+    health = ReadShardHealth(invocation, metadata, "",
+                             "cannot ask for lost shards, so one may pass for never written");
+  }
   std::set<ShardId> lost;
   for (const std::uint64_t id : http::JsonNumbers(health, "lost")) lost.emplace(id);
   return lost;

@@ -28,9 +28,9 @@ namespace almanac::ctl {
 [[nodiscard]] datanode::Witness::Histories ReadFileHistories(Invocation& invocation,
                                                              const CurrentMetadata& metadata);
 
-/// Returns the shards that the cluster has recorded as lost. On a data node they look like shards
-/// that were never written. The result is empty if the server keeps no such record, or if the
-/// request fails, which prints a warning.
+/// Returns the lost shards, after the leader has examined the nodes that have just returned. On a
+/// data node they look like shards that were never written. The result is empty if the server keeps
+/// no such record, or if the requests fail, which prints a warning.
 [[nodiscard]] std::set<ShardId> ReadLostShards(Invocation& invocation,
                                                const CurrentMetadata& metadata);
 

@@ -152,6 +152,8 @@ class PointBackup {
   CommandResult RunPass(backup::Repository& repository, CurrentMetadata* saved,
                         BackupSummary* summary) {
     AwaitHandoff(&summary->manifest);
+    // A flush hides that a write has created a lost copy again, so the leader must look first.
+    static_cast<void>(ReadLostShards(invocation_, *saved));
     if (CommandResult ready = FindShardsToCopy(); !ready) return ready;
     const Result<std::uint64_t> bytes = CopyChanged(repository);
     if (!bytes) return BackupError(bytes.error(), std::string(kHowToResume));

@@ -127,6 +127,47 @@ class LostShards(job_kit.JobCase):
         self.wait_ok()
         self.assertEqual(node.count(DATABASE), 1000)
 
+    def lose_many_under_writes(self, node, days, numbers):
+        """The leader's first listing of the node then often meets a copy just as a write creates it."""
+        disk_kit.restart(node, lambda: node.lose_shards(DATABASE))
+        for day in days:
+            pc.wait_for("a write", lambda day=day: not node.write(DATABASE, lines(numbers, day)))
+
+    def begin_many(self, days):
+        (node,) = self.begin()
+        for day in days:
+            node.write(DATABASE, lines(range(1000), day))
+        self.cluster.let_the_leader_see()
+        self.cluster.let_the_leader_see()
+        return node
+
+    def test_a_loss_is_recorded_although_the_leader_sees_a_write_create_the_copy(self):
+        days = range(30)
+        node = self.begin_many(days)
+        for _ in range(3):
+            self.lose_many_under_writes(node, days, range(2000, 2010))
+            pc.wait_for("every shard is lost",
+                        lambda: len(self.cluster.leader().get_json("/shard-health")["lost"]) == len(days), 15, 0.3)
+            self.cluster.must("give-up-shards", "-all")
+            self.cluster.let_the_leader_see()
+            self.cluster.let_the_leader_see()
+
+    def test_a_backup_and_a_status_right_after_a_loss_report_it(self):
+        days = range(4)
+        node = self.begin_many(days)
+        backup_kit.back_up(self.cluster)
+        (good,) = Path(self.cluster.root, "backups").glob("*.manifest")
+        self.cluster.let_the_leader_see()
+        self.lose_many_under_writes(node, days, range(2000, 5000))
+        backup_kit.back_up(self.cluster, "-keep", "1", status=3)
+        self.assertTrue(good.exists())
+        self.assertIn("so back them up first", self.wait_lost()["do"])
+        self.cluster.must("give-up-shards", "-all")
+        self.cluster.let_the_leader_see()
+        self.cluster.let_the_leader_see()
+        self.lose_many_under_writes(node, days, range(2000, 5000))
+        self.assertIn("shards-lost", codes(status(self.cluster)))
+
     def screen(self):
         return " ".join(self.cluster.ctl("status").stdout.split())
 
@@ -288,6 +329,27 @@ class LostShards(job_kit.JobCase):
             status(self.cluster)
             time.sleep(5)
             self.assertIn("shards-lost", codes(status(self.cluster)))
+
+    def test_files_that_return_on_one_owner_leave_the_replicas_to_be_merged(self):
+        nodes = self.begin_replicated()
+        self.cluster.let_the_leader_see()
+        for node in nodes:
+            node.kill()
+        homes = [home for part in ("data", "wal") if (home := Path(nodes[0].root, part, DATABASE, "rp/1")).exists()]
+        saved = {home: home.rename(Path(nodes[0].root, f"saved{number}")) for number, home in enumerate(homes)}
+        nodes[1].lose_shards(DATABASE)
+        for node in nodes:
+            node.start()
+        self.wait_lost()
+        pc.wait_for("a write", lambda: not nodes[0].write(DATABASE, lines(range(1000, 3000)), consistency="all"))
+        self.cluster.must("heal", "-y", "-wait", "60s")
+        self.assert_stays_lost()
+        disk_kit.restart(nodes[0], lambda: [(shutil.rmtree(home), saved[home].rename(home)) for home in homes])
+        wait_status(self.cluster, "the replicas differ",
+                    lambda found: "shards-lost" not in codes(found) and "replicas-incomplete" in codes(found), 60)
+        self.cluster.must("heal", "-y", "-wait", "60s")
+        self.wait_ok()
+        self.assertEqual([node.count(DATABASE) for node in nodes], [3000, 3000])
 
     def test_a_shard_is_lost_if_one_owner_lacks_it_and_the_other_has_a_new_disk(self):
         lacking, emptied = self.begin_replicated()

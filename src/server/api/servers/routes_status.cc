@@ -24,6 +24,7 @@
 #include "server/placement/capacity.h"
 #include "server/shards/driver/job_advance.h"
 #include "server/shards/driver/job_driver.h"
+#include "server/shards/losses/shard_ledger.h"
 #include "server/shards/orders/job_starter.h"
 #include "server/shards/verify/verifier.h"
 #include "store/execute_and_wait.h"
@@ -31,6 +32,8 @@
 namespace almanac::server::routes {
 namespace {
 
+/// The leader records a loss about a second after it has seen the evidence.
+constexpr std::chrono::seconds kLossPatience{2};
 /// An ordinary election is no loss of the quorum.
 constexpr std::chrono::seconds kStatusElectionPatience{3};
 constexpr std::chrono::milliseconds kStatusElectionPoll{50};
@@ -238,6 +241,12 @@ void AnswerStatus(const CallPtr& call, bool asks_nodes, bool is_repeated = false
   if (asks_nodes) {
     const auto report = context.data.census.RefreshForStatus();
     if (!report) return call->Fail(report.error());
+    // The status names a loss only once it is recorded, so that its advice can be followed.
+    static_cast<void>(
+        PollUntil(context.clock, context.clock.Now() + kLossPatience, kStatusElectionPoll, [&] {
+          return UnrecordedLosses(*context.store.view()->cluster, *context.data.census.report())
+              .empty();
+        }));
   }
   facts = GatherCluster(context.observed.health);
   // The leadership may have moved while the data nodes were asked.

@@ -5,6 +5,7 @@
 // and /dry-run.
 #include <algorithm>
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -25,6 +26,7 @@
 #include "server/census/census.h"
 #include "server/census/shard_notes.h"
 #include "server/fitness/standing.h"
+#include "server/shards/losses/shard_ledger.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -63,7 +65,8 @@ boost::json::array AddressesJson(const CensusReport& report, const std::vector<N
   return out;
 }
 
-boost::json::object ShardHealthJson(const CensusReport& report, const model::Cluster& newest) {
+boost::json::object ShardHealthJson(const CensusReport& report, const model::Cluster& newest,
+                                    bool reviews) {
   const ShardTally& tally = *report.shards;
   boost::json::array shards;
   for (const ShardFault& fault : tally.faults) {
@@ -82,8 +85,10 @@ boost::json::object ShardHealthJson(const CensusReport& report, const model::Clu
                                          {"conflicts", standing.conflicts},
                                          {"problem", standing.problem}});
   }
+  std::set<ShardId> lost_shards = reviews ? UnrecordedLosses(newest, report) : std::set<ShardId>();
+  for (const ShardId shard : LostShards(newest)) lost_shards.insert(shard);
   boost::json::array lost;
-  for (const ShardId shard : LostShards(newest)) lost.emplace_back(shard.value());
+  for (const ShardId shard : lost_shards) lost.emplace_back(shard.value());
   return {{"total", tally.total},
           {"under-replicated", tally.under_replicated},
           {"unavailable", tally.unavailable},
@@ -170,11 +175,30 @@ boost::json::array ReusableVerdictsJson(const fitness::Judge& judge, const Censu
   return out;
 }
 
+/// Lists and reads the nodes that have been away since the census last did. It asks no node if all
+/// have kept running. Only those observations show a copy that a write has created again.
+void ReviewReturnedNodes(Census& census) {
+  const auto may_be_outdated = [&](const DataNodeReport& node) {
+    return node.is_starting || census.AbsenceSince(node) >= Certainty::kSuspected;
+  };
+  const auto last = census.report();
+  const bool lists = !last->review || std::ranges::any_of(last->nodes, may_be_outdated);
+  const auto report = lists ? census.Refresh().value_or(last) : last;
+  std::optional<Instant> since;
+  for (const DataNodeReport& node : report->nodes) {
+    if (node.state == DataNodeState::kDown || node.is_hung || node.reading.value) continue;
+    since = std::max({since, node.presence.returned_at, std::optional(report->leads_since)});
+  }
+  if (since) static_cast<void>(census.RefreshActivity(*since, Urgency::kAtOnce));
+}
+
 void ReplyFromCensus(const CallPtr& call,
-                     const std::function<boost::json::object(const CensusReport&)>& format) {
+                     const std::function<boost::json::object(const CensusReport&)>& format,
+                     bool reviews = false) {
   const bool asks_nodes = call->Parameter("refresh") == "true";
-  OnDataWorker(call, [call, format, asks_nodes] {
+  OnDataWorker(call, [call, format, asks_nodes, reviews] {
     Census& census = call->context().data.census;
+    if (reviews) ReviewReturnedNodes(census);
     const auto report = asks_nodes ? census.Refresh() : census.report();
     if (!report) return call->Fail(report.error());
     call->Json(boost::json::serialize(format(**report)));
@@ -201,19 +225,23 @@ void ShowShardHealth(const CallPtr& call) {
   const ApiContext& context = call->context();
   const bool has_files = call->Parameter("files") == "true";
   const bool has_verdicts = call->Parameter("verdicts") == "true";
-  // Only the leader knows of handoff queues and missed writes.
-  if (has_verdicts && !context.member.leadership().is_serving) return call->RedirectToLeader();
-  ReplyFromCensus(call, [&context, has_files, has_verdicts](const CensusReport& report) {
+  const bool reviews = call->Parameter("losses") == "true";
+  // Only the leader knows of handoff queues, missed writes and losses that are not recorded yet.
+  if ((has_verdicts || reviews) && !context.member.leadership().is_serving) {
+    return call->RedirectToLeader();
+  }
+  const auto format = [&context, has_files, has_verdicts, reviews](const CensusReport& report) {
     // The census's metadata can be seconds old, and a tool must see the newest record.
     const auto cluster = context.store.view()->cluster;
-    boost::json::object health = ShardHealthJson(report, *cluster);
+    boost::json::object health = ShardHealthJson(report, *cluster, reviews);
     if (has_files) health["files"] = FlushedCopiesJson(*cluster);
     if (has_verdicts) {
       const fitness::Judge judge(fitness::Evidence{report, *cluster, context.clock.WallNow()});
       health["verdicts"] = ReusableVerdictsJson(judge, context.data.census);
     }
     return health;
-  });
+  };
+  ReplyFromCensus(call, format, reviews);
 }
 
 void ShowWorkload(const CallPtr& call) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -252,6 +253,46 @@ TEST_F(ShardLedgerTest, AWriteBeforeTheFirstListingDoesNotHideALoss) {
   bytes_.reset();
   Write(100);
   EXPECT_EQ(Review(), "lost");
+}
+
+TEST_F(ShardLedgerTest, ObservingTheWriteThatCreatesTheCopyDoesNotHideALoss) {
+  has_one_leader_ = true;
+  for (const bool are_statistics_late : {false, true}) {
+    Write(100'000);
+    EXPECT_EQ(Review(), "written");
+    Restart();
+    bytes_ = 0;
+    modified_ = ++wall_;
+    if (are_statistics_late) {
+      has_statistics_ = false;
+      EXPECT_EQ(Review(), "written");
+      EXPECT_EQ(Review(), "written");
+      has_statistics_ = has_begun_empty_ = true;
+      Write(200);
+    }
+    Observe();
+    EXPECT_EQ(UnrecordedLosses(*cluster_, report_), std::set{kShard});
+    EXPECT_EQ(Review(), "lost");
+    EXPECT_TRUE(UnrecordedLosses(*cluster_, report_).empty());
+    Commit(model::GiveUpShards{{kShard}});
+    Write(100'000);
+    Review();
+  }
+}
+
+TEST_F(ShardLedgerTest, ACopyThatWasEmptyBeforeTheStartIsNoLossHoweverLateTheStatisticsAre) {
+  has_one_leader_ = true;
+  Write(100'000);
+  EXPECT_EQ(Review(), "written");
+  bytes_ = 0;
+  Restart();
+  for (const bool has_statistics : {false, true}) {
+    has_statistics_ = has_statistics;
+    EXPECT_EQ(Review(), "written");
+  }
+  has_begun_empty_ = true;
+  Write(200);
+  EXPECT_EQ(Review(), "written");
 }
 
 TEST_F(ShardLedgerTest, TheDiskThatHasLostAShardDoesNotBringItBack) {

@@ -181,4 +181,25 @@ std::vector<model::Command> LedgerCommands(const model::Cluster& cluster,
   return commands;
 }
 
+std::set<ShardId> UnrecordedLosses(const model::Cluster& cluster, const CensusReport& report) {
+  std::set<ShardId> shards;
+  if (!report.review) return shards;
+  for (const auto& [key, change] : report.review->changes) {
+    if (!change.opened.empty()) shards.insert(change.shard);
+  }
+  if (shards.empty()) return shards;
+  const auto busy = model::BusyShards(model::JobsOf(cluster));
+  const std::set<ShardId> spare = ShardsWithUnownedCopies(report);
+  std::erase_if(shards, [&](ShardId id) {
+    const model::ShardView shard = model::FindShard(cluster, id);
+    const model::ShardNote* stored = model::ObservationsOf(cluster).notes.Find(id);
+    const model::ShardNote before = stored != nullptr ? *stored : model::ShardNote{id};
+    return !shard || !shard.is_live || before.presence == model::ShardPresence::kLost ||
+           ReviewLoss(cluster, report, {id, shard.owners->list(), {}}, before,
+                      {busy.contains(id), spare.contains(id)})
+                   .presence != model::ShardPresence::kLost;
+  });
+  return shards;
+}
+
 }  // namespace almanac::server

@@ -7,6 +7,7 @@
 // Layer: server/shards. Pure. It visits every shard group, so call it on a worker thread.
 #pragma once
 
+#include <set>
 #include <vector>
 
 #include "model/commands.h"
@@ -18,5 +19,10 @@ namespace almanac::server {
 /// Commit them in order, and stop at a failure. From level kDoubts on, there is usually only one.
 [[nodiscard]] std::vector<model::Command> LedgerCommands(const model::Cluster& cluster,
                                                          const CensusReport& report);
+
+/// The shards that those commands would record as lost because of a new doubt. It visits only the
+/// review's changes.
+[[nodiscard]] std::set<ShardId> UnrecordedLosses(const model::Cluster& cluster,
+                                                 const CensusReport& report);
 
 }  // namespace almanac::server
