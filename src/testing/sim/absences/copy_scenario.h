@@ -277,6 +277,7 @@ class CopyScenario {
     Note("delete");
     shard().acknowledged.reset();
     for (Host* owner : shard().owners) {
+      if (!IsStartKnown(*owner)) checker_.NoteEarlyDelete(*owner, kShard);
       Copy& copy = owner->disk.copies.at(kShard);
       copy.Delete();
       if (owner != busy) copy.Compact();

@@ -36,6 +36,12 @@ class DoubtChecker {
   /// like a failure to open, until the drop reaches the metadata.
   void NoteEarlyDrop(const Host& host, ShardId shard) { dropped_.emplace(shard, host.id); }
 
+  /// A delete empties this copy before the leader knows when its node started. That looks exactly
+  /// like a start without its files, until the leader has read the other owners again.
+  void NoteEarlyDelete(const Host& host, ShardId shard) {
+    deleted_at_[{shard, host.id}] = world_.clock().Now();
+  }
+
   /// Call it just before a fault that strikes every copy of the shard.
   void NoteLoss(ShardId shard) { losses_[shard] = {cluster_.shards.at(shard).acknowledged}; }
   [[nodiscard]] bool IsLost(ShardId shard) const {
@@ -73,8 +79,9 @@ class DoubtChecker {
         } else if (cluster_.leader() != 0) {
           ++counts_["a healthy copy was judged"];
           if (!IsBlamed(*owner, id)) continue;
-          Expect(dropped_.contains({id, owner->id}), *owner, "is healthy, but counts as damaged");
-          ++counts_["limit: a drop met the leader's first listing of a process"];
+          Expect(dropped_.contains({id, owner->id}) || HasOutdatedWitness(*owner, id), *owner,
+                 "is healthy, but counts as damaged");
+          ++counts_["limit: a drop or a delete met the leader's first look at a process"];
         }
       }
     }
@@ -97,6 +104,17 @@ class DoubtChecker {
     const server::fitness::Conditions is = ConditionsOf(host, shard);
     return is.Has(Condition::kUnreadable) ||
            (is.Has(Condition::kDamaged) && cluster_.ReadinessOf(host).bar == Condition::kDamaged);
+  }
+
+  [[nodiscard]] bool HasOutdatedWitness(const Host& host, ShardId shard) const {
+    const auto deleted = deleted_at_.find({shard, host.id});
+    if (deleted == deleted_at_.end() || world_.clock().Now() > deleted->second + seconds(3)) {
+      return false;
+    }
+    const auto report = cluster_.report();
+    return std::ranges::any_of(cluster_.shards.at(shard).owners, [&](const Host* other) {
+      return other != &host && report->Find(other->id)->reading.asked_at < deleted->second;
+    });
   }
 
   void CheckLoss(ShardId id, Harm& loss) {
@@ -136,6 +154,7 @@ class DoubtChecker {
   Counts& counts_;
   std::map<std::pair<ShardId, NodeId>, Harm> harms_;
   std::set<std::pair<ShardId, NodeId>> dropped_;
+  std::map<std::pair<ShardId, NodeId>, Instant> deleted_at_;
   std::map<ShardId, Harm> losses_;
   std::set<ShardId> exempt_;
 };
