@@ -24,6 +24,7 @@ class Progress(job_kit.JobCase):
 
     def test_a_move_that_waits_out_its_grace(self) -> None:
         (source,) = self.begin(keys={"move-grace": "1m"})
+        source.flush_shard(1)   # Otherwise its size changes, and the check for late writes adds its reads to the 60 %.
         job = self.start_move(source, self.add())
         self.wait_step(job, "catch-up")
         self.assertEqual([self.job(job)[key] for key in ("shards-done", "shards-running", "percent")], [0, 1, 60])
