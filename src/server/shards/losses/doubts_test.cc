@@ -118,6 +118,24 @@ class DoubtsTest : public ::testing::Test {
   std::int64_t wall_ = 1000;
 };
 
+TEST_F(DoubtsTest, AListingFromBeforeAMergeIntoTheLastOwnerShowsNoLoss) {
+  for (const bool is_merged : {true, false}) {
+    Begin();
+    Restart(kA, std::nullopt);
+    Round();
+    Observe();
+    if (is_merged) {
+      Commit(model::StartJob{model::JobKind::kRemove, "", {{kShard, model::TaskKind::kDrop, kB}}});
+      Commit(model::AdvanceTask{.job = model::JobsOf(*cluster_).last_id,
+                                .to = model::TaskStep::kFinished,
+                                .result = model::TaskResult::kDone});
+    }
+    Commit(model::RemoveShardOwner{kShard, kB});
+    for (const model::Command& command : LedgerCommands(*cluster_, report_)) Commit(command);
+    EXPECT_EQ(LostShards(*cluster_).empty(), is_merged);
+  }
+}
+
 TEST_F(DoubtsTest, AHealthyShardNeedsFewerEntriesThanBelowTheLevel) {
   const auto entries_at = [this](model::FeatureLevel level) {
     Begin(level, {});

@@ -10,6 +10,7 @@
 
 #include "base/planted.h"
 #include "datanode/copy_signs.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "server/census/copy_review.h"
 #include "server/census/shard_notes.h"
@@ -147,11 +148,38 @@ class LossRules {
     return are_all_gone && is_new && is_certain;
   }
 
+  /// Whether a job has removed another owner since this one was listed. It has then merged that
+  /// owner's points into this copy, so only the next listing can show a loss.
+  [[nodiscard]] bool MayHaveInherited(const OwnedCopy& copy) const {
+    if (!copy.node.listing) return false;
+    const model::Cluster& then = *copy.node.listing->cluster;
+    const model::ShardView listed = model::FindShard(then, note_.shard);
+    const model::ShardView shard = model::FindShard(cluster_, note_.shard);
+    const auto has_left = [&](NodeId node) {
+      return listed.owners->Contains(node) && !shard.owners->Contains(node);
+    };
+    if (!listed ||
+        std::ranges::none_of(listed.owners->list(), has_left, &model::ShardOwner::node_id)) {
+      return false;
+    }
+    bool has_inherited = false;
+    for (const auto& job : model::JobsOf(cluster_).jobs) {
+      const model::ShardJob* earlier = model::FindJob(then, job->id);
+      if (earlier != nullptr && model::HasEnded(earlier->state)) continue;
+      job->tasks.ForEach([&](const auto& task) {
+        has_inherited = has_inherited || (task->shard == note_.shard && has_left(task->source));
+      });
+    }
+    return has_inherited;
+  }
+
   [[nodiscard]] bool IsLost(OtherHolders others) const {
     if (All(&OwnedCopy::is_displaced)) return had_points() && !others.has_job;
     if (others.has_unowned_copy) return false;
-    if (cluster_.feature_level() >= model::NoteCopies::kLevel && HasLastCopyGone()) return true;
-    return !others.has_job && All([this](const OwnedCopy& copy) { return IsAbsent(copy); });
+    const bool is_gone =
+        (cluster_.feature_level() >= model::NoteCopies::kLevel && HasLastCopyGone()) ||
+        (!others.has_job && All([this](const OwnedCopy& copy) { return IsAbsent(copy); }));
+    return is_gone && All([this](const OwnedCopy& copy) { return !MayHaveInherited(copy); });
   }
 
   void NoteWritten() {
