@@ -44,6 +44,16 @@ class Elections(unittest.TestCase):
         list(self.pool.map(show, self.cluster.nodes))
         self.assertEqual(set(transfers.result()), {0})
 
+    def test_a_change_outlasts_a_transfer_that_does_not_finish(self):
+        frozen = self.followers[0]
+        frozen.pause()
+        self.addCleanup(frozen.resume)
+        transfer = self.pool.submit(self.cluster.ctl, "transfer-leader", frozen.http, bind=self.leader.http)
+        while not transfer.done():
+            done = self.cluster.ctl("truncate-shards", bind=self.leader.http)
+            self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(transfer.result().returncode, 1)
+
     def test_without_a_quorum_no_command_waits_for_its_timeout(self):
         self.leader.kill()
         self.followers[0].kill()

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -27,6 +28,8 @@ constexpr std::chrono::milliseconds kLeaderPauseMax{250};
 constexpr std::chrono::seconds kPassOverSpan{10};
 /// This much of a streamed body is held back, so that its request can still be repeated.
 constexpr std::size_t kHeldBodyBytesMax = limits::kMiB;
+/// A leader that hands over takes no change until its successor leads, or the transfer has failed.
+constexpr std::string_view kHandoverText = "a leadership transfer is in progress";
 
 /// What the result of an attempt means for the next one.
 enum class Setback : std::uint8_t {
@@ -48,7 +51,7 @@ Setback SetbackOf(const Question& question, const Refusal& refusal) {
   if (refusal.kind == http::ErrorKind::kStarting) return Setback::kNoLeader;
   if (refusal.kind == http::ErrorKind::kNotDone || (is_safe && status >= 500)) {
     // Released servers tell a missing leader from other causes only by their fixed texts.
-    const bool lacks_leader = refusal.is_leaderless ||
+    const bool lacks_leader = refusal.is_leaderless || refusal.message.starts_with(kHandoverText) ||
                               http::ErrorKindOf({}, refusal.message) == http::ErrorKind::kNotDone;
     const bool is_outage = status > 500 && question.outage_patience > Duration::zero();
     return lacks_leader || is_outage ? Setback::kNoLeader : Setback::kUnclear;
