@@ -56,7 +56,9 @@ class FullDisks(job_kit.JobCase):
                 self.assertNotIn("-force", json.dumps(found))
                 disk_kit.free(full)
                 if is_marked_meanwhile:
-                    found = wait_status(self.cluster, "the disk looks new", lambda found: "shards-lost" in codes(found))
+                    # A marker that has failed to open on the full disk cannot be created again before the restart.
+                    found = wait_status(self.cluster, "the disk looks new, or cannot be marked", lambda found: (
+                        "shards-lost" in codes(found) or "Cannot mark the disk" in self.cluster.leader().tail(20000)))
                     self.assertRegex(found["causes"][0]["advice"], "^[^;]*free space and restart")
                 disk_kit.restart(full)
                 wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok")
