@@ -428,18 +428,12 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
                           "in both its dir and its wal-dir, with their modification times; "
                     : "check the owners' disks and logs; stop a node to mount its earlier volume "
                       "in place of the present one; ";
-  const bool has_later_points = std::ranges::any_of(lost, [&](ShardId id) {
-    const model::ShardNote* note = model::ObservationsOf(cluster).notes.Find(id);
-    return note != nullptr && note->new_bytes > datanode::kBytesWithoutAPointMax;
-  });
-  const std::string caution =
-      has_later_points ? "that hides the points written since the loss, so back them up first; "
-                       : "";
   HealthReason reason{Verdict::kDegraded, "shards-lost",
                       "the files of " + NameShards(lost) + " (" +
                           NameList("database", databases, kLostDatabasesNamed) +
                           ") are gone from every owner, or fail to open" + disks,
-                      AdviceOnDeletes(cluster, lost) + kRepairFirst + way_back + caution +
+                      AdviceOnDeletes(cluster, lost) + kRepairFirst + way_back +
+                          "that hides any points written since the loss, so back them up first; "
                           "otherwise merge the points from another node's copy, or with restore "
                           "-merge from a backup that is older than the loss; if a query shows that "
                           "no point is missing, but this report stays, end it with give-up-shards"};
