@@ -136,6 +136,23 @@ TEST_F(DoubtsTest, AListingFromBeforeAMergeIntoTheLastOwnerShowsNoLoss) {
   }
 }
 
+TEST_F(DoubtsTest, ATaskThatHasMergedNothingDoesNotDelayALoss) {
+  using enum model::TaskResult;
+  for (const model::TaskResult result : {kCancelled, kNodeRemoved, kFilesKept}) {
+    Begin();
+    Restart(kA, std::nullopt);
+    Round();
+    Observe();
+    Commit(model::StartJob{model::JobKind::kRemove, "", {{kShard, model::TaskKind::kDrop, kB}}});
+    Commit(model::AdvanceTask{.job = model::JobsOf(*cluster_).last_id,
+                              .to = model::TaskStep::kFinished,
+                              .result = result});
+    Commit(model::RemoveShardOwner{kShard, kB});
+    for (const model::Command& command : LedgerCommands(*cluster_, report_)) Commit(command);
+    EXPECT_FALSE(LostShards(*cluster_).empty()) << Name(result);
+  }
+}
+
 TEST_F(DoubtsTest, AHealthyShardNeedsFewerEntriesThanBelowTheLevel) {
   const auto entries_at = [this](model::FeatureLevel level) {
     Begin(level, {});

@@ -148,8 +148,13 @@ class LossRules {
     return are_all_gone && is_new && is_certain;
   }
 
-  /// Whether a job has removed another owner since this one was listed. It has then merged that
-  /// owner's points into this copy, so only the next listing can show a loss.
+  [[nodiscard]] static bool HasMerged(const model::ShardTask& task) {
+    return task.missing_values > 0 || task.step == model::TaskStep::kRetire ||
+           task.step == model::TaskStep::kDelete || task.result == model::TaskResult::kDone;
+  }
+
+  /// Whether a job has merged another owner's points into this copy, and removed that owner, since
+  /// this one was listed. Only the next listing can then show a loss.
   [[nodiscard]] bool MayHaveInherited(const OwnedCopy& copy) const {
     if (!copy.node.listing) return false;
     const model::Cluster& then = *copy.node.listing->cluster;
@@ -167,7 +172,8 @@ class LossRules {
       const model::ShardJob* earlier = model::FindJob(then, job->id);
       if (earlier != nullptr && model::HasEnded(earlier->state)) continue;
       job->tasks.ForEach([&](const auto& task) {
-        has_inherited = has_inherited || (task->shard == note_.shard && has_left(task->source));
+        has_inherited = has_inherited ||
+                        (task->shard == note_.shard && has_left(task->source) && HasMerged(*task));
       });
     }
     return has_inherited;
