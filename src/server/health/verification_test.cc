@@ -302,6 +302,30 @@ TEST(Verification, TheFindingOfAComparisonOnRequestOutlastsAJobOnTheShard) {
   });
 }
 
+TEST(Verification, AFindingIsNotRecordedAfterTheRepairOfItsShard) {
+  for (milliseconds delay{0}; delay < seconds(90); delay += milliseconds(500)) {
+    InWorld([&](World& world) {
+      const ShardId shard = AddReplicated(world, {kA, kB}, 10);
+      KeepNewestPoints(world, kB, shard, 5);
+      world.Verify(false);
+      world.RunFor(delay);
+      const JobId repair(world
+                             .Commit(model::StartJob{.kind = model::JobKind::kRepair,
+                                                     .tasks = {{shard, TaskKind::kRepair}}})
+                             .value);
+      // A small shard's repair can fit between a comparison and the round that records it.
+      world.node(kB).copies.at(shard).points = world.node(kA).copies.at(shard).points;
+      ++world.node(kB).copies.at(shard).version;
+      world.Commit(model::AdvanceTask{
+          .job = repair, .to = TaskStep::kFinished, .result = TaskResult::kDone});
+      for (int second = 0; second < 15; ++second) {
+        ASSERT_EQ(TallyOf(world).incomplete, 0U) << "repaired after " << delay.count() << " ms";
+        world.RunFor(seconds(1));
+      }
+    });
+  }
+}
+
 TEST(Verification, AServerWithOldMetadataSaysNothingAboutShards) {
   InWorld([](World& world) {
     const ShardId shard = AddReplicated(world, {kA, kB}, 10);

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "model/conditions/observation_commands.h"
+#include "model/jobs/shard_task.h"
 #include "server/shards/copies/shard_copies.h"
 
 namespace almanac::server {
@@ -50,6 +51,7 @@ struct ReplicaCheck {
   std::int64_t compared_at = 0;        ///< The time of its last verdict; 0 without one.
   LogIndex disks_as_of{};              ///< The disks for which the check was planned.
   LogIndex doubts_as_of{};             ///< The doubts that a clean result closes.
+  model::JobId last_job{};             ///< The newest job when the check was planned.
   bool is_at_rest = false;
   CheckUrgency urgency = CheckUrgency::kResting;
   Instant due_since{};

@@ -147,6 +147,7 @@ std::vector<ReplicaCheck> ShardsToCompare(const model::Cluster& cluster,
       }
       check.disks_as_of = model::DisksAsOf(cluster);
       check.doubts_as_of = model::DoubtsAsOf(cluster, shard.id);
+      check.last_job = model::JobsOf(cluster).last_id;
       check.may_check_index = cluster.feature_level() >= model::FeatureLevel::kDiskEpochs;
       check.has_lost_log = std::ranges::any_of(check.owners, [&](const CheckedOwner& owner) {
         return HasLostLogSince(cluster, owner.id, shard.id, verdict);

@@ -3,6 +3,7 @@
 //
 // The part of the verifier that commits verdicts and notes.
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/log.h"
@@ -50,6 +51,19 @@ bool MayHaveReadOtherDisk(const ReplicaCheck& check, const model::Cluster& clust
            const DataNodeReport* node = report.Find(owner.id);
            return node != nullptr && (node->is_starting || HasUnrecordedDisk(cluster, *node));
          });
+}
+
+/// For each shard, the newest job after `since` that may have changed its copies.
+std::map<ShardId, model::JobId> LastChangingJobs(const model::Cluster& cluster,
+                                                 model::JobId since) {
+  std::map<ShardId, model::JobId> last;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    if (job->id <= since) continue;
+    job->tasks.ForEach([&](const auto& task) {
+      if (task->kind != model::TaskKind::kCompare) last[task->shard] = job->id;
+    });
+  }
+  return last;
 }
 
 /// The shards with a clean verdict that the census has reviewed, and that has left a doubt open.
@@ -101,6 +115,10 @@ void Verifier::Record(const std::vector<Finished>& finished) {
     deleting = FindDeleting(std::ranges::min_element(finished, {}, &Finished::began)->began);
   }
   const auto cluster = env_.store.cluster();
+  // A whole repair can fit between a comparison and this round.
+  model::JobId since = model::JobsOf(*cluster).last_id;
+  for (const Finished& one : finished) since = std::min(since, one.check.last_job);
+  const auto jobs = LastChangingJobs(*cluster, since);
   const auto busy = model::BusyShards(model::JobsOf(*cluster));
   model::RecordVerdicts command;
   for (const Finished& one : finished) {
@@ -108,7 +126,9 @@ void Verifier::Record(const std::vector<Finished>& finished) {
     std::optional<model::ShardVerdict> result = one.verdict;
     if (result && MayHaveReadOtherDisk(one.check, *cluster, *env_.report())) result.reset();
     if (result && !result->is_clean()) {
-      const bool is_changing = busy.contains(shard) || deleting.contains(one.check.shard.database);
+      const bool is_changing = busy.contains(shard) ||
+                               (jobs.contains(shard) && jobs.at(shard) > one.check.last_job) ||
+                               deleting.contains(one.check.shard.database);
       result = is_changing ? std::nullopt : WithoutQueuedDifferences(one.check, *result, queued);
     }
     const model::ShardVerdict* verdict = result ? &*result : nullptr;
