@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 
 #include <boost/json.hpp>
 
@@ -57,14 +58,18 @@ tl::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
 
 namespace {
 
-/// Returns an empty object if the server has no such route. `harm` is for the warning of a failure.
-boost::json::object ReadShardHealth(Invocation& invocation, const CurrentMetadata& metadata,
-                                    const std::string& query, const std::string& harm) {
-  if (!metadata.is_almanac) return {};
+/// Returns an empty object if the server has no such route. If the request fails, it warns of
+/// `harm` and returns nothing.
+std::optional<boost::json::object> ReadShardHealth(Invocation& invocation,
+                                                   const CurrentMetadata& metadata,
+                                                   const std::string& query,
+                                                   const std::string& harm) {
+  if (!metadata.is_almanac) return boost::json::object();
   const Answer body = invocation.Get(metadata.address(), "/shard-health" + query);
   if (!body) {
-    if (body.error().status != 404) invocation.Warn(harm + ": " + body.error().message);
-    return {};
+    if (body.error().status == 404) return boost::json::object();
+    invocation.Warn(harm + ": " + body.error().message);
+    return std::nullopt;
   }
   boost::json::parse_options options;
   options.allow_invalid_utf8 = true;
@@ -77,11 +82,11 @@ boost::json::object ReadShardHealth(Invocation& invocation, const CurrentMetadat
 
 datanode::Witness::Histories ReadFileHistories(Invocation& invocation,
                                                const CurrentMetadata& metadata) {
-  const boost::json::object health = ReadShardHealth(
+  const auto health = ReadShardHealth(
       invocation, metadata, "?files=true",
       "cannot ask which copies have files, so one that opened without them may pass for whole");
   auto known = std::make_shared<std::map<std::pair<std::string, ShardId>, datanode::FileHistory>>();
-  const boost::json::value* nodes = health.if_contains("files");
+  const boost::json::value* nodes = health ? health->if_contains("files") : nullptr;
   for (const boost::json::value& each :
        nodes != nullptr && nodes->is_array() ? nodes->get_array() : boost::json::array()) {
     if (!each.is_object()) continue;
@@ -101,16 +106,17 @@ datanode::Witness::Histories ReadFileHistories(Invocation& invocation,
   };
 }
 
-std::set<ShardId> ReadLostShards(Invocation& invocation, const CurrentMetadata& metadata) {
-  boost::json::object health =
+LostShardList ReadLostShards(Invocation& invocation, const CurrentMetadata& metadata) {
+  auto health =
       ReadShardHealth(invocation, metadata, "?losses=true",
                       "cannot ask the leader for lost shards, so a recent loss may go unnoticed");
-  if (health.empty()) {
+  LostShardList lost{.is_current = health.has_value()};
+  if (!health) {
     health = ReadShardHealth(invocation, metadata, "",
                              "cannot ask for lost shards, so one may pass for never written");
   }
-  std::set<ShardId> lost;
-  for (const std::uint64_t id : http::JsonNumbers(health, "lost")) lost.emplace(id);
+  if (!health) return lost;
+  for (const std::uint64_t id : http::JsonNumbers(*health, "lost")) lost.shards.emplace(id);
   return lost;
 }
 

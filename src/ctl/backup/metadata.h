@@ -28,10 +28,14 @@ namespace almanac::ctl {
 [[nodiscard]] datanode::Witness::Histories ReadFileHistories(Invocation& invocation,
                                                              const CurrentMetadata& metadata);
 
+struct LostShardList {
+  std::set<ShardId> shards{};
+  bool is_current = false;  ///< False if the leader could not be asked.
+};
+
 /// Returns the lost shards, after the leader has examined the nodes that have just returned. On a
 /// data node they look like shards that were never written. The result is empty if the server keeps
 /// no such record, or if the requests fail, which prints a warning.
-[[nodiscard]] std::set<ShardId> ReadLostShards(Invocation& invocation,
-                                               const CurrentMetadata& metadata);
+[[nodiscard]] LostShardList ReadLostShards(Invocation& invocation, const CurrentMetadata& metadata);
 
 }  // namespace almanac::ctl

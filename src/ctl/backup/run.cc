@@ -153,13 +153,15 @@ class PointBackup {
                         BackupSummary* summary) {
     AwaitHandoff(&summary->manifest);
     // A flush hides that a write has created a lost copy again, so the leader must look first.
-    static_cast<void>(ReadLostShards(invocation_, *saved));
+    if (!ReadLostShards(invocation_, *saved).is_current) summary->may_miss_loss = true;
     if (CommandResult ready = FindShardsToCopy(); !ready) return ready;
     const Result<std::uint64_t> bytes = CopyChanged(repository);
     if (!bytes) return BackupError(bytes.error(), std::string(kHowToResume));
     summary->bytes += *bytes;
     RemoveFormerOwners();
-    AddDoubtsForLostShards(*saved);
+    const LostShardList lost = ReadLostShards(invocation_, *saved);
+    if (!lost.is_current) summary->may_miss_loss = true;
+    AddDoubtsForLostShards(lost.shards);
     const auto deleted = CheckAgainstMetadata(repository, saved);
     if (!deleted) return tl::unexpected(deleted.error());
     summary->deleted.insert(summary->deleted.end(), deleted->begin(), deleted->end());
@@ -347,8 +349,7 @@ class PointBackup {
     return transfers.Run(changed).map([&] { return transfers.bytes_read(); });
   }
 
-  void AddDoubtsForLostShards(const CurrentMetadata& metadata) {
-    const std::set<ShardId> lost = ReadLostShards(invocation_, metadata);
+  void AddDoubtsForLostShards(const std::set<ShardId>& lost) {
     for (backup::ShardWork& shard : shards_) {
       if (!lost.contains(shard.path.id)) continue;
       shard.doubts.emplace_back("the cluster has recorded its files as lost");

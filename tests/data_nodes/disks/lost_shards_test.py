@@ -12,7 +12,7 @@ import disk_kit
 import job_kit
 import scenario
 from job_kit import DATABASE, lines
-from scenario import data_node, pc
+from scenario import data_node, harness, pc
 from status_kit import codes, status, wait_status
 
 
@@ -167,6 +167,28 @@ class LostShards(job_kit.JobCase):
         self.cluster.let_the_leader_see()
         self.lose_many_under_writes(node, days, range(2000, 5000))
         self.assertIn("shards-lost", codes(status(self.cluster)))
+
+    def test_a_backup_prunes_nothing_if_the_leader_cannot_look_for_losses(self):
+        self.begin_many(range(1))
+        directory, leader = backup_kit.back_up(self.cluster).directory, self.cluster.leader()
+        (earlier,) = Path(directory).glob("*.manifest")
+
+        class Proxy(harness.Answering):
+            def do_GET(self):
+                status, headers, body = pc.request(leader.http, "GET", self.path)
+                self.send_response(500 if "losses=true" in self.path else status)
+                for name, value in headers.items():
+                    if "almanac" in name.lower() or "influxdb" in name.lower():
+                        self.send_header(name, value)
+                self.send_header("Content-Length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body)
+
+        with harness.serving(Proxy) as address:
+            done = self.cluster.ctl("backup", "-keep", "1", directory, bind=address, timeout=120)
+        self.assertTrue(earlier.exists(), done.stdout + done.stderr)
+        self.assertEqual((done.returncode, len(list(Path(directory).glob("*.manifest")))), (1, 2))
+        self.assertIn("nothing was pruned", done.stderr)
 
     def screen(self):
         return " ".join(self.cluster.ctl("status").stdout.split())
