@@ -137,6 +137,14 @@ class Runs(unittest.TestCase):
         slots = PLAN["slots_for"](cpu_seconds / seconds)
         self.assertIn(f"PROCESSORS [[{slots}]]", self.read("plan/CTestTestfile.cmake"))
 
+    def test_a_test_that_declares_one_core_gets_it(self):
+        declaration = "set_tests_properties(unit_test PROPERTIES PROCESSORS 1)"
+        self.write("CMakeLists.txt", FILES["CMakeLists.txt"] + declaration)
+        self.finish(self.start("mission", "unit"))
+        plan = self.read("build/test/CTestTestfile.cmake")
+        self.assertIn("[[unit_test]] PROPERTIES PROCESSORS [[16]]", plan)
+        self.assertIn("[[mission_M09]] PROPERTIES PROCESSORS [[8]]", plan)
+
     def test_a_second_run_waits_unless_a_test_has_started_it(self):
         self.write("core.sh", "while [ -f hold ]; do sleep 0.1; done; ./dev test --all; echo end >>events")
         self.write("scripts/test_all", "#!/bin/sh\necho $1 >>events")
