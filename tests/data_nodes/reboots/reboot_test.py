@@ -52,6 +52,15 @@ esac
 """
 
 
+def give_priority(pid):
+    """Stands in for a host's own CPU. Beside other tests, a burst would delay HAProxy's checks beyond their second.
+
+    Linux shares the CPU between sessions, so the process must lead one.
+    """
+    with contextlib.suppress(FileNotFoundError, PermissionError):
+        Path(f"/proc/{pid}/autogroup").write_text("-15")
+
+
 def request(path, body=None, **parameters):
     """One attempt through the load balancer."""
     status, _, response = pc.request(BALANCER + ":8086", "POST", f"{path}?{urllib.parse.urlencode(parameters)}", body,
@@ -154,8 +163,11 @@ class Reboot(unittest.TestCase):
         text = Path(scenario.ROOT, "deploy/haproxy.cfg").read_text()
         text = text.replace("/etc/haproxy", str(self.root)).replace("bind :8086", f"bind {BALANCER}:8086")
         (self.root / "haproxy.cfg").write_text("global\n  maxconn 100\n" + text)
-        process = self.enterContext(subprocess.Popen([HAPROXY, "-db", "-f", self.root / "haproxy.cfg"]))
+        process = self.enterContext(subprocess.Popen([HAPROXY, "-db", "-f", self.root / "haproxy.cfg"],
+                                                     start_new_session=True))
         self.addCleanup(process.kill)
+        for each in (process, *(node.process for node in self.cluster.data)):
+            give_priority(each.pid)
 
     def serve_reboots(self, folder, ending):
         while not ending.wait(0.1):
@@ -168,6 +180,7 @@ class Reboot(unittest.TestCase):
                 time.sleep(self.downtime[order.stem])
                 (folder / order.stem).write_text(uuid.uuid4().hex)
                 self.hosts[order.stem].start(wait=False)
+                give_priority(self.hosts[order.stem].process.pid)
                 self.booted_at[order.stem] = time.monotonic()
 
     def run_loop(self, change=lambda commands: commands):
