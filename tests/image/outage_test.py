@@ -169,12 +169,16 @@ class Outage(kit.SiteTest):
 
     def interrupt_the_network(self):
         for name in ("db1", "db2"):
-            self.wait_until_both_nodes_serve_all_points()
-            with self.clients.running() as requests:
-                with unplugged(name):
-                    time.sleep(5)
-            self.assertEqual(failed(requests), [])
-            self.assertGreater(longest(requests, "write"), 4, "a write was under way")
+            self.assertTrue(any(self.delays_a_write(name) for _ in range(5)), "a write was under way")
+
+    def delays_a_write(self, name):
+        """Only a write on an open connection waits for the host. HAProxy sends the others to the other node."""
+        self.wait_until_both_nodes_serve_all_points()
+        with self.clients.running() as requests:
+            with unplugged(name):
+                time.sleep(5)
+        self.assertEqual(failed(requests), [])
+        return longest(requests, "write") > 4
 
     def freeze(self, unit, *names):
         for signal, seconds in (("STOP", PROMISED_SECONDS + 10), ("CONT", 0)):
