@@ -71,7 +71,7 @@ class Configure(unittest.TestCase):
 class Build(unittest.TestCase):
     def test_the_example_builds_and_creates_a_database(self):
         build = configure(Path(self.enterContext(tempfile.TemporaryDirectory(prefix="almanac-fetch-"))))
-        run("cmake", "--build", build, "-j", "2")
+        run("cmake", "--build", build, "-j", "2", timeout=pc.patiently(1100))
         with harness.Cluster(1) as cluster:
             node = cluster.nodes[0].start(args=("-single-server",), wait=False)
             pc.wait_for("it is ready", lambda: pc.request(node.http, "GET", "/ready")[0] == 200)
