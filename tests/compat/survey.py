@@ -274,6 +274,10 @@ class Survey:
                     lambda: all(job["finished"] for job in self.server.get_json("/jobs")["jobs"]), 80, 0.2)
 
     def node_down(self):
+        if "GET /workload" in self.offered["meta routes"]:
+            # Rates need two readings since the server's start, in every release.
+            pc.wait_for("the server has rates", lambda: all(
+                node["samples"] for node in self.server.get_json("/workload")["data_nodes"]), 90, 1)
         lost = self.cluster.data[1]
         lost.kill()
         if self.has_jobs:
