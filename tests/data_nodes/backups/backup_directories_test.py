@@ -14,7 +14,7 @@ import unittest
 import restore_kit
 import scenario
 from backup_kit import back_up, metrics, owned_values
-from scenario import DAY, START, harness, pc
+from scenario import DAY, START, data_node, harness, pc
 
 #: Two backups of one real data node with metrics(days=2, hosts=2), and one more point on the second day.
 RELEASED = pathlib.Path(scenario.ROOT, "tests", "compat", "releases", "b94cc4c", "backups.tar.xz")
@@ -175,7 +175,9 @@ class Directories(unittest.TestCase):
 
     def test_the_backups_of_release_0_2_0_verify_restore_continue_and_prune(self):
         cluster, directory = self.cluster, self.root / "backups"
-        (node,) = cluster.form().join_data(1)
+        # The saved files are old, so the node would compact them a second after its start, and change their shard.
+        settings = data_node.Settings(extra={"data": {"compact-full-write-cold-duration": "0s"}})
+        (node,) = cluster.form().join_data(1, settings)
         subprocess.run(["tar", "--no-same-owner", "-xJf", RELEASED, "-C", self.root], check=True)
         self.assertEqual(cluster.must("backup", "-verify", os.fspath(directory)).count("intact"), 2)
         self.become_the_saved_cluster(node, directory)
