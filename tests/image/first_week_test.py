@@ -21,17 +21,6 @@ EARLIER = released.LEVEL_11
 SETUP = f"{kit.MINIMAL_SETUP}\n{kit.nspawn.INSTALL} --download-only prometheus"
 
 
-def build_earlier_gateway(source):
-    """Adds the gateway to the release's programs, once. No other test needs an earlier gateway."""
-    programs, tree = Path(released.programs(EARLIER)), f"{source}/build/release"
-    if (programs / "influxd-gateway").exists():
-        return
-    run("cmake", "-S", source, "-B", tree, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_UNITY_BUILD=ON",
-        f"-DALMANAC_ENGINE_DIR={ROOT}/build/released/engine")
-    run("cmake", "--build", tree, "-j2", "--target", "influxd-gateway", timeout=1800)
-    Path(shutil.copy(f"{tree}/bin/influxd-gateway", programs / "partial")).rename(programs / "influxd-gateway")
-
-
 class FirstWeek(kit.SiteTest):
     def test_from_the_download_to_the_removal(self):
         self.boot(self.enterContext(contextlib.ExitStack()), HOSTS.split(), admin="db1")
@@ -124,13 +113,12 @@ class FirstWeek(kit.SiteTest):
     def supply_the_earlier_release(self):
         """Its version is made up, because a build between releases has the number of the last one."""
         self.admin.shell("rm /root/cluster/release/*")
+        kit.pack_released(EARLIER, "0.0.1", self.admin.root / "packages", self.files / "release",
+                          ("meta", "ctl", "gateway"))
         with tempfile.TemporaryDirectory() as source:
             run("git", "-C", ROOT, "archive", "-o", f"{source}/all.tar", EARLIER)
             run("tar", "-C", source, "-xf", f"{source}/all.tar")
             run(f"{source}/scripts/pack_collection", self.files / "release")
-            build_earlier_gateway(source)
-        kit.pack_released(EARLIER, "0.0.1", self.admin.root / "packages", self.files / "release",
-                          ("meta", "ctl", "gateway"))
         self.write_checksums()
 
     def roll_back(self):
