@@ -107,6 +107,7 @@ std::string EncodeManifest(const Manifest& manifest) {
   root["unseenQueues"] = json::array(manifest.unseen_queues.begin(), manifest.unseen_queues.end());
   root["unconfirmedNodes"] =
       json::array(manifest.unconfirmed_nodes.begin(), manifest.unconfirmed_nodes.end());
+  if (manifest.may_miss_loss) root["mayMissLoss"] = true;
   // The entries are serialized one by one, because a JSON tree takes several times as much memory
   // as its text.
   std::string rest = json::serialize(root).substr(1);

@@ -109,6 +109,8 @@ struct Manifest {
   std::vector<std::string> unseen_queues;
   /// The data nodes that could not confirm that they had sent all files of a shard.
   std::vector<std::string> unconfirmed_nodes;
+  /// The leader could not be asked for lost shards, so a shard without a doubt may lack points.
+  bool may_miss_loss = false;
 
   [[nodiscard]] bool is_almanacs() const { return cluster_id.has_value(); }
   friend bool operator==(const Manifest&, const Manifest&) = default;

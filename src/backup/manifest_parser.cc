@@ -49,6 +49,12 @@ class ManifestFields {
     const json::value* value = Find(object, key);
     return value == nullptr ? "" : AsText(*value, key);
   }
+  bool Flag(const json::value& object, std::string_view key) {
+    const json::value* value = Find(object, key);
+    if (value != nullptr && value->is_bool()) return value->get_bool();
+    if (value != nullptr) Reject(key);
+    return false;
+  }
   std::vector<std::string> Texts(const json::value& object, std::string_view key) {
     std::vector<std::string> texts;
     for (const json::value& value : List(object, key)) texts.push_back(AsText(value, key));
@@ -139,6 +145,7 @@ void ReadManifestHead(const json::value& root, ManifestFields& fields, Manifest*
       {fields.NumberAt(root, "start", all.first), fields.NumberAt(root, "end", all.last)}};
   manifest->unseen_queues = fields.Texts(root, "unseenQueues");
   manifest->unconfirmed_nodes = fields.Texts(root, "unconfirmedNodes");
+  manifest->may_miss_loss = fields.Flag(root, "mayMissLoss");
 }
 
 std::size_t HeapBytesOf(const std::string& text) {

@@ -25,6 +25,7 @@ Manifest SampleManifest() {
   manifest.files[0].set_aside = {set_aside};
   manifest.files[0].proof = Proof::kSize;
   manifest.unconfirmed_nodes = {"data2:8088"};
+  manifest.may_miss_loss = true;
   manifest.doubts[ShardId(3)] = {"one", "two"};
   manifest.unseen_queues = {"data1:8088"};
   return manifest;

@@ -69,7 +69,7 @@ struct Retention {
   std::size_t count = 0;
   // One manifest is in memory at a time, so only the names of these two are kept.
   std::string newest{};
-  std::string complete{};  ///< The newest without doubts.
+  std::string complete{};  ///< The newest without doubts that cannot have missed a loss.
   std::size_t seen = 0;
   /// For the shards of the kept backups: whether all of their archives are unconfirmed.
   std::map<ShardId, bool> lacks_proof{};
@@ -77,7 +77,8 @@ struct Retention {
   /// Call it for each backup, newest first.
   bool Keeps(const Manifest& manifest) {
     if (newest.empty()) newest = manifest.name;
-    const bool is_first_complete = manifest.doubts.empty() && complete.empty();
+    const bool is_first_complete =
+        manifest.doubts.empty() && !manifest.may_miss_loss && complete.empty();
     if (is_first_complete) complete = manifest.name;
     const bool is_wanted = seen++ < std::max<std::size_t>(count, 1) || is_first_complete;
     bool has_last_proof = false;

@@ -84,9 +84,9 @@ class Repository {
   /// Adds to `*manifest` what Begin was given, and writes it.
   [[nodiscard]] Status Commit(Manifest* manifest);
 
-  /// Keeps the newest `count` backups, at least one, and the newest without doubts. If those have
-  /// only unconfirmed archives of a shard, it also keeps the newest with another. Deletes nothing
-  /// if a manifest is unreadable or is not Almanac's.
+  /// Keeps the newest `count` backups, at least one, and the newest without doubts that cannot have
+  /// missed a loss. If those have only unconfirmed archives of a shard, it also keeps the newest
+  /// with another. Deletes nothing if a manifest is unreadable or is not Almanac's.
   [[nodiscard]] Result<Pruned> Prune(std::size_t count);
 
  private:

@@ -75,7 +75,9 @@ std::optional<boost::json::object> ReadShardHealth(Invocation& invocation,
   options.allow_invalid_utf8 = true;
   boost::json::error_code error;
   const boost::json::value health = boost::json::parse(*body, error, {}, options);
-  return health.is_object() ? health.get_object() : boost::json::object();
+  if (health.is_object()) return health.get_object();
+  invocation.Warn(harm + ": the response is not a JSON object");
+  return std::nullopt;
 }
 
 }  // namespace

@@ -153,14 +153,14 @@ class PointBackup {
                         BackupSummary* summary) {
     AwaitHandoff(&summary->manifest);
     // A flush hides that a write has created a lost copy again, so the leader must look first.
-    if (!ReadLostShards(invocation_, *saved).is_current) summary->may_miss_loss = true;
+    if (!ReadLostShards(invocation_, *saved).is_current) summary->manifest.may_miss_loss = true;
     if (CommandResult ready = FindShardsToCopy(); !ready) return ready;
     const Result<std::uint64_t> bytes = CopyChanged(repository);
     if (!bytes) return BackupError(bytes.error(), std::string(kHowToResume));
     summary->bytes += *bytes;
     RemoveFormerOwners();
     const LostShardList lost = ReadLostShards(invocation_, *saved);
-    if (!lost.is_current) summary->may_miss_loss = true;
+    if (!lost.is_current) summary->manifest.may_miss_loss = true;
     AddDoubtsForLostShards(lost.shards);
     const auto deleted = CheckAgainstMetadata(repository, saved);
     if (!deleted) return tl::unexpected(deleted.error());

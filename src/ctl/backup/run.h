@@ -27,7 +27,6 @@ struct BackupSummary {
   std::vector<ShardId> deleted;  ///< During the run. The other numbers leave them out.
   /// By data node: the shards of which it could not confirm that it had sent all files.
   std::map<std::string, std::vector<ShardId>> unconfirmed;
-  bool may_miss_loss = false;  ///< The leader could not be asked for lost shards.
 };
 
 /// If shards are deleted during the run, it saves newer metadata, and returns that in `*metadata`.

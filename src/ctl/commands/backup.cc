@@ -152,14 +152,6 @@ CommandResult SavePoints(Invocation& invocation, const CommandFlags& given, Back
   JsonObject answer =
       ReportBackup(invocation, options, *metadata, *summary, environment.clock.Now() - began);
   if (options.keep > 0) {
-    // An earlier backup may be the last one with the points of a lost shard.
-    if (summary->may_miss_loss) {
-      return tl::unexpected(CommandError{
-          false,
-          summary->manifest.name +
-              " was written, but nothing was pruned: the leader could not be asked for lost shards",
-          "check " + invocation.RunHere("status") + ", and repeat the command"});
-    }
     CommandResult pruned = PruneAndReport(invocation, **repository, options.keep, &answer);
     if (!pruned) return pruned;
   }

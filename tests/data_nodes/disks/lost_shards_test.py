@@ -168,7 +168,7 @@ class LostShards(job_kit.JobCase):
         self.lose_many_under_writes(node, days, range(2000, 5000))
         self.assertIn("shards-lost", codes(status(self.cluster)))
 
-    def test_a_backup_prunes_nothing_if_the_leader_cannot_look_for_losses(self):
+    def test_a_backup_that_could_not_ask_for_losses_does_not_replace_an_earlier_one(self):
         self.begin_many(range(1))
         directory, leader = backup_kit.back_up(self.cluster).directory, self.cluster.leader()
         (earlier,) = Path(directory).glob("*.manifest")
@@ -176,7 +176,9 @@ class LostShards(job_kit.JobCase):
         class Proxy(harness.Answering):
             def do_GET(self):
                 status, headers, body = pc.request(leader.http, "GET", self.path)
-                self.send_response(500 if "losses=true" in self.path else status)
+                if "losses=true" in self.path:
+                    status, body = failure, b"<html>Try again later</html>"
+                self.send_response(status)
                 for name, value in headers.items():
                     if "almanac" in name.lower() or "influxdb" in name.lower():
                         self.send_header(name, value)
@@ -184,11 +186,19 @@ class LostShards(job_kit.JobCase):
                 self.end_headers()
                 self.wfile.write(body)
 
-        with harness.serving(Proxy) as address:
-            done = self.cluster.ctl("backup", "-keep", "1", directory, bind=address, timeout=120)
-        self.assertTrue(earlier.exists(), done.stdout + done.stderr)
-        self.assertEqual((done.returncode, len(list(Path(directory).glob("*.manifest")))), (1, 2))
-        self.assertIn("nothing was pruned", done.stderr)
+        def prune(*flags, **options):
+            done = self.cluster.ctl("backup", "-keep", "1", *flags, directory, timeout=120, **options)
+            return done, sorted(Path(directory).glob("*.manifest"))
+
+        for failure in (500, 200):
+            with harness.serving(Proxy) as address:
+                done, kept = prune(bind=address)
+            self.assertEqual((kept[0], len(kept)), (earlier, 2), done.stdout + done.stderr)
+            self.assertIn("cannot ask the leader for lost shards", done.stderr)
+            self.assertEqual(prune("-only-prune")[1], kept)
+            self.assertEqual(done.returncode, 0, done.stderr)
+        done, kept = prune()
+        self.assertEqual((done.returncode, len(kept), earlier.exists()), (0, 1, False), done.stderr)
 
     def screen(self):
         return " ".join(self.cluster.ctl("status").stdout.split())
