@@ -16,6 +16,9 @@ namespace {
 constexpr unsigned kGenerationShift = 12;
 constexpr unsigned kFamilyShift = 36;
 constexpr std::uint64_t kFamilies = std::uint64_t{1} << 26U;
+/// A recovery of the metadata is unlikely to go back by exactly this many starts of a node. If it
+/// does, the node's disk counts as old.
+constexpr std::uint64_t kGenerationsPerChange = 256;
 
 std::uint64_t FamilyOf(std::uint64_t epoch) { return epoch >> kFamilyShift; }
 /// The result includes the family's bits, so compare it only between epochs of one node.
@@ -29,8 +32,8 @@ std::uint64_t NextEpoch(std::uint64_t recorded, std::uint64_t random) {
   return (GenerationOf(last) + 1) << kGenerationShift | random % (1U << kGenerationShift);
 }
 
-std::uint64_t EpochOfNewDisk(std::uint64_t recorded, std::uint64_t random) {
-  return NextEpoch(NextEpoch(recorded, random), random);
+std::uint64_t EpochOfChangedDisk(std::uint64_t recorded, std::uint64_t random) {
+  return NextEpoch(recorded, random) + ((kGenerationsPerChange - 1) << kGenerationShift);
 }
 
 std::uint64_t FindHiddenMarker(std::uint64_t recorded, const ShardListing& listing) {
@@ -67,7 +70,8 @@ DiskFinding IdentifyDisk(std::uint64_t recorded, const ShardListing& listing,
     if (FamilyOf(epoch) != FamilyOf(recorded)) {
       has_foreign = true;
     } else if (GenerationOf(epoch) > GenerationOf(recorded)) {
-      has_later = true;
+      // A leader that has found another disk may have failed before it could record that.
+      if (GenerationOf(epoch) != GenerationOf(recorded) + kGenerationsPerChange) has_later = true;
     } else {
       earlier = std::max(earlier, epoch);
     }

@@ -37,10 +37,11 @@ struct DiskFinding {
 
 /// Returns the epoch that follows `recorded`. Pass 0 for a node that has no epoch yet.
 [[nodiscard]] std::uint64_t NextEpoch(std::uint64_t recorded, std::uint64_t random);
-/// The first epoch of a disk that looks new. It skips a generation, for FindHiddenMarker().
-[[nodiscard]] std::uint64_t EpochOfNewDisk(std::uint64_t recorded, std::uint64_t random);
+/// The first epoch after a change of disk. It skips many generations, so that IdentifyDisk() knows
+/// its marker if the leader fails to record it. FindHiddenMarker() also needs that gap.
+[[nodiscard]] std::uint64_t EpochOfChangedDisk(std::uint64_t recorded, std::uint64_t random);
 /// A disk also looks new if its marker and all its copies fail to open. If `listing` now has such a
-/// marker, from before the skipped generation, returns its epoch; otherwise 0.
+/// marker, from before the skipped generations, returns its epoch; otherwise 0.
 [[nodiscard]] std::uint64_t FindHiddenMarker(std::uint64_t recorded, const ShardListing& listing);
 /// Returns 0 if the leader has not recorded any disk of the node yet.
 [[nodiscard]] std::uint64_t RecordedEpoch(const model::Cluster& cluster, NodeId node);

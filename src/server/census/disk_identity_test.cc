@@ -46,7 +46,7 @@ TEST_F(DiskIdentity, EveryEpochIsTheIdOfAMarker) {
 
 TEST_F(DiskIdentity, OnlyAMarkerFromBeforeANewDiskWasHidden) {
   const std::uint64_t before = NextEpoch(0, 7);
-  const std::uint64_t renewed = EpochOfNewDisk(before, 8);
+  const std::uint64_t renewed = EpochOfChangedDisk(before, 8);
   const std::uint64_t restarted = NextEpoch(renewed, 9);
   const auto hidden_among = [](const std::vector<std::uint64_t>& epochs) {
     ShardListing listed;
@@ -81,6 +81,10 @@ TEST_F(DiskIdentity, AMarkerThatWasNeverRecordedProvesNothing) {
   EXPECT_EQ(Identify({later_}).kind, DiskKind::kNew) << "the leader failed after creating it";
   EXPECT_EQ(Identify({later_}, 1).kind, DiskKind::kSame) << "the metadata was recovered";
   EXPECT_EQ(Identify({NextEpoch(0, 0)}).kind, DiskKind::kForeign);
+  const std::uint64_t changed = EpochOfChangedDisk(recorded_, 7);
+  EXPECT_EQ(Identify({changed}).kind, DiskKind::kNew);
+  EXPECT_EQ(Identify({changed}, 1).kind, DiskKind::kOld);
+  EXPECT_EQ(Identify({NextEpoch(changed, 8)}, 1).kind, DiskKind::kSame);
 }
 
 TEST_F(DiskIdentity, ANodeWithoutARecordHasNoNewDisk) {

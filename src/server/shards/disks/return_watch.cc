@@ -339,7 +339,7 @@ bool ReturnWatch::IdentifyAndMarkDisk(const DataNodeReport& node) {
 
 Status ReturnWatch::Mark(const DataNodeReport& node, const DiskFinding& found, Process& process) {
   if (process.epoch == 0 || process.epoch == found.recorded) {
-    const auto next = found.kind == model::DiskKind::kNew ? EpochOfNewDisk : NextEpoch;
+    const auto next = found.kind >= model::DiskKind::kNew ? EpochOfChangedDisk : NextEpoch;
     process.epoch = next(found.recorded, env_.random.Next());
   }
   // A leader of an earlier level takes any marker with a size for one that has its log.

@@ -86,6 +86,33 @@ TEST(Absences, AbsentServersCostOneWait) {
   EXPECT_GT(counts["a healthy node was asked"], 0U);
 }
 
+TEST(Absences, AMarkerThatWasNotRecordedHidesNoChangeOfDisk) {
+  RunWorlds(20, [](SimWorld& world, Counts& /*counts*/) {
+    SimCluster cluster(world);
+    Host& host = cluster.StartHost();
+    cluster.AddData(host);
+    cluster.AddShard({&host});
+    cluster.Sleep(seconds(20));
+    host.EndNode();
+    host.disk.markers.clear();
+    if (world.random().Chance(0.5)) host.disk.copies.clear();
+    host.StartNode();
+    const Deadline deadline = world.clock().Now() + seconds(20);
+    while (host.disk.markers.empty() && world.clock().Now() < deadline)
+      cluster.Sleep(milliseconds(1));
+    EXPECT_EQ(host.disk.markers.size(), 1U);
+    cluster.Depose();
+    cluster.Sleep(seconds(5));
+    host.EndNode();
+    host.StartNode();
+    cluster.Elect(2);
+    cluster.Sleep(seconds(20));
+    EXPECT_TRUE(cluster.IsMarked(host));
+    const auto metadata = cluster.metadata();
+    EXPECT_NE(model::DisksOf(*metadata).Find(host.id)->changed_in, LogIndex());
+  });
+}
+
 TEST(Absences, AtRandom) {
   Counts counts = RunSeeds(150, [](Scenario& scenario, Random& random) {
     scenario.Join(3 + random.Below(2));
