@@ -3,6 +3,7 @@
 """The leader knows a data node's disk by its marker: it merges only the writes on a new disk, and reports the rest."""
 import contextlib
 import os
+import shutil
 import socket
 import socketserver
 import threading
@@ -122,6 +123,19 @@ class OtherDisks(Case):
         self.assert_ends(self.wait_for_job())
         self.assert_only_on([kept, restored], range(1100))
         self.assertRegex(self.cluster.must("events"), r"data-node\.disk.*old")
+
+    def test_an_old_disk_is_found_although_the_leader_dies_while_it_marks_it(self):
+        _, node = self.begin_marked()
+        (server,) = self.cluster.nodes
+        node.stop()
+        for part in ("data", "wal"):
+            shutil.rmtree(Path(node.root, part, "_almanac"), ignore_errors=True)
+        node.start(wait=False)
+        pc.wait_for("a new marker", lambda: list(Path(node.data_dir).glob("_almanac/*/*")), 30, 0.001)
+        server.kill()
+        pc.wait_for("the node lists it", node.markers)
+        server.start()
+        pc.wait_for("the disk counts as old", lambda: "old" in self.cluster.must("events", "-action", "data-node.disk"))
 
     def test_the_volumes_of_all_nodes_bring_their_points_back(self):
         nodes = self.begin_marked()
