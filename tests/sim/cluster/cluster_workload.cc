@@ -346,6 +346,16 @@ bool ClusterWorkload::IsOut(SimServer& server) const {
   // An empty server took its address while it was away: it keeps its files.
   if (has_exchanges_ && server.standing() == server::Standing::kSuperseded)
     return server.HasRaftState();
+  // If all members that it knew have left their addresses, nobody can confirm its removal.
+  if (const auto known = server.state(); has_exchanges_ && known && server.HasRaftState()) {
+    auto others = known->private_state().members->members;
+    std::erase_if(others, [&](const auto& member) { return member.raft_id == server.raft_id(); });
+    const auto newest = cluster_.history.newest();
+    const auto address = &model::Member::http_address;
+    const auto answering = std::ranges::find_first_of(
+        others, newest->private_state().members->members, {}, address, address);
+    if (!others.empty() && answering == others.end()) return true;
+  }
   const store::NodeState state = server.node_state();
   const bool knows = state == store::NodeState::kRemoved || state == store::NodeState::kNew;
   return server.is_up() && knows && !server.HasRaftState();

@@ -81,7 +81,7 @@ class ClusterWorkload {
   void Restart(SimServer& server, Duration later);
   void Heal();
   void LivenessPhase();
-  /// A server that is no member must know it, and have wiped itself.
+  /// A server that is no member must know it, and have wiped itself, if anybody can tell it.
   [[nodiscard]] bool IsOut(SimServer& server) const;
   [[nodiscard]] bool HasConverged() const;
   [[nodiscard]] std::string WhyNotConverged() const;
