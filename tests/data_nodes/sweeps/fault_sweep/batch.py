@@ -3,6 +3,7 @@
 """Runs the cases of one plan at once, on a cluster of their own."""
 import contextlib
 import dataclasses
+import pathlib
 import subprocess
 import time
 from collections.abc import Sequence
@@ -53,8 +54,9 @@ def run(cases: Sequence[Case], keeps_files: bool = False) -> tuple[list[Outcome]
         for subject in stage.subjects:
             stage.disarm(subject)
         _judge_before_restart(stage)
+        holds = stage.hold_unopened_copies() if stage.plan.operation == "backup" else []
         stage.restart()
-        _judge_after_restart(stage)
+        _judge_after_restart(stage, holds)
         return [_outcome(subject) for subject in stage.subjects], sites
 
 
@@ -135,7 +137,7 @@ def _judge_hang(stage: Stage, subject: Subject) -> None:
         subject.problems.append(Problem("failed", "the restore does not name the hung node"))
 
 
-def _judge_after_restart(stage: Stage) -> None:
+def _judge_after_restart(stage: Stage, holds: Sequence[pathlib.Path]) -> None:
     deadline = time.monotonic() + FINISH_SECONDS
     _wait_for_tools(stage, FINISH_SECONDS)
     with contextlib.suppress(pc.ClusterError):
@@ -150,6 +152,8 @@ def _judge_after_restart(stage: Stage) -> None:
     with contextlib.suppress(pc.ClusterError):
         pc.wait_for("the leader finds the shards again",
                     lambda: not stage.cluster.leader().get_json("/shard-health?refresh=true")["lost"], FOUND_SECONDS, 1)
+    for hold in holds:
+        hold.unlink()
     for subject in stage.subjects:
         if subject.tool.poll() is None or subject.shard in active:
             text = f"no end within {FINISH_SECONDS} s of the restart: {active.get(subject.shard, 'the tool runs')}"

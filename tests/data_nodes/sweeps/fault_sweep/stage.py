@@ -29,6 +29,11 @@ SILENT_SECONDS = 4
 RECORDING_SECONDS = 4
 
 
+def _hold_of(node: data_node.DataNode, subject: Subject) -> pathlib.Path:
+    """The node does not compact the copy while this file exists."""
+    return pathlib.Path(node.data_dir, subject.database, "rp", str(subject.shard), "do_not_compact")
+
+
 class Stage(contextlib.ExitStack):
     def __init__(self, cases: Sequence[Case]) -> None:
         super().__init__()
@@ -59,7 +64,7 @@ class Stage(contextlib.ExitStack):
             if self.plan.state != "at-rest":
                 subject.write(source, UNFLUSHED)
             for node in self.nodes.values() if self.plan.state == "backlogged" else ():
-                pathlib.Path(node.data_dir, subject.database, "rp", str(subject.shard), "do_not_compact").touch()
+                _hold_of(node, subject).touch()
         if "destination" in self.plan.roles:
             self._join("destination")
         self.wait_listed()
@@ -108,6 +113,17 @@ class Stage(contextlib.ExitStack):
                 for site, count in watch.counts.copy().items()}
 
     # Processes.
+
+    def hold_unopened_copies(self) -> list[pathlib.Path]:
+        """Stops the compaction of each copy that has failed to open, and returns the files that this has created.
+
+        The leader recognizes such a copy by the age of its files, which a node can rewrite a second after its start.
+        """
+        holds = [hold for subject in self.subjects if subject.failed_to_open
+                 and not (hold := _hold_of(self.nodes[subject.case.role], subject)).exists()]
+        for hold in holds:
+            hold.touch()
+        return holds
 
     def restart(self) -> None:
         members = self.members()
