@@ -263,7 +263,10 @@ class Survey:
                     lambda: self.server.get_json(f"/jobs?id={job}")["tasks"][0]["step"] == "catch-up", 60, 0.1)
         self.read()
         self.cluster.data[0].write("db", job_kit.bulk(3), consistency="all")
-        self.ctl("entropy repair -y 4")
+        if self.ctl("entropy repair -y 4") and self.cluster.bin_dir == harness.BIN:
+            # The rate is null at first. The release may already have shown one, so wait for it.
+            pc.wait_for("the repair has a rate", lambda: max(
+                self.server.get_json("/jobs")["jobs"], key=lambda each: each["id"])["bytes-per-second"], 60, 0.1)
         self.request("POST", "/jobs/pause?id={job}", "/jobs/resume?id={job}", "/jobs/cancel?id={job}&dry-run=true",
                      "/kill-copy-shard?src={a}&dest={c}&shard=3&dry-run=true",
                      "/entropy/kill-repair?shard=4&dry-run=true")
