@@ -58,7 +58,9 @@ class Case(gateway_kit.GatewayCase):
 
     def assert_none_wrong(self):
         if self.wrong:
-            self.fail("\n".join([f"{len(self.wrong)} wrong answers with --seed {harness.SEED}", *self.wrong[:40]]))
+            self.cluster.own_root = False  # A wrong answer may not recur, so keep the logs.
+            self.fail("\n".join([f"{len(self.wrong)} wrong answers with --seed {harness.SEED}",
+                                 f"the cluster's files stay in {self.cluster.root}", *self.wrong[:40]]))
         self.assertGreater(self.tally["rows"], self.tally["errors"] + self.tally["empty"])
 
     def use_up_dead_connections(self):
