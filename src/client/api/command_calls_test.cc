@@ -89,10 +89,11 @@ TEST_F(CommandCalls, M08_QueriesSubscriptionsAndUsers) {
   (void)client_->DropContinuousQuery("db", "cq");
   (void)client_->CreateSubscription({"s", "db", "autogen", "ALL", {"udp://h:1"}});
   (void)client_->DropSubscription("db", "autogen", "s");
-  (void)client_->CreateUser("u", "p", false);
+  // On a busy machine, hashing a password can use up the default timeout.
+  (void)client_->CreateUser("u", "p", false, kTestTimeout);
   (void)client_->SetPrivilege("u", "db", Privilege::kRead);
   (void)client_->SetAdminPrivilege("u", true);
-  (void)client_->UpdateUser("u", "q");
+  (void)client_->UpdateUser("u", "q", kTestTimeout);
   (void)client_->DropUser("u");
   EXPECT_EQ(types, (std::vector<std::int32_t>{11, 12, 21, 22, 13, 16, 18, 15, 14}));
 }

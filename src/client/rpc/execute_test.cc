@@ -118,11 +118,11 @@ TEST_F(Execute, ALostReplyIsAskedForAgainAndTheCommandRunsOnce) {
 }
 
 TEST_F(Execute, TheOutcomeOfALostReplyIsTheFirstOne) {
-  ASSERT_TRUE(client_->CreateUser("u", "p", false));
+  ASSERT_TRUE(client_->CreateUser("u", "p", false, kTestTimeout));
   ASSERT_TRUE(client_->DropUser("u"));
   service_.SetHook(OnExecute(Fault::kDropReply, 2));
   // Without the id of the command the second attempt would find no user.
-  ASSERT_TRUE(client_->CreateUser("u", "p", false));
+  ASSERT_TRUE(client_->CreateUser("u", "p", false, kTestTimeout));
   service_.SetHook(OnExecute(Fault::kDropReply, 2));
   EXPECT_TRUE(client_->DropUser("u"));
 }
@@ -398,7 +398,7 @@ FakeService::Override FullFor(int times) {
 TEST_F(Execute, ATableOfSessionsThatIsFullIsAskedAgainAfterAPause) {
   const int before = service_.executed();
   service_.SetOverride(FullFor(4));
-  const auto created = client_->CreateUser("u", "p", false);
+  const auto created = client_->CreateUser("u", "p", false, kTestTimeout);
   EXPECT_TRUE(created) << created.error().message;
   EXPECT_EQ(service_.executed(), before + 1);
 }
