@@ -281,13 +281,15 @@ TEST_F(Strangers, ARecoveredClusterIsFollowedAtOnce) {
 
 /// The long poll hangs at a member that is cut off.
 TEST_F(Strangers, ACommandFindsARecoveredClusterByItself) {
-  std::atomic<int> commands{0};
-  service_.SetHook([&](const std::string&, const http::ClientRequest& request) {
-    if (IsExecute(request)) ++commands;
-    const bool is_poll = request.url.find("/?index=") != std::string::npos &&
-                         request.url.find("/?index=0") == std::string::npos;
-    return is_poll && commands < 2 ? Fault::kHang : Fault::kNone;
+  const auto polls = std::make_shared<std::atomic<int>>(0);
+  service_.SetHook([polls](const std::string&, const http::ClientRequest& request) {
+    const bool is_poll = request.url.find("&wait=") != std::string::npos;
+    if (is_poll) ++*polls;
+    return is_poll ? Fault::kHang : Fault::kNone;
   });
+  // A poll that is already held would fail below, and the poller would find the new cluster first.
+  (void)service_.Apply(model::CreateDatabase{"ends-the-poll", std::nullopt});
+  ASSERT_TRUE(Eventually([&] { return *polls > 0; }));
   service_.SetAllDown();
   service_.ReplaceHistory(9, 1'000'050);
   service_.SetDown(FakeService::AddressOf(1), false);
