@@ -38,8 +38,9 @@ class Rollback : public ::testing::Test {
     service_.SetAllDown();
     ASSERT_TRUE(Eventually([&] { return !client_->freshness().last_error.empty(); }));
     service_.StartFrom(state);
-    for (int i = 1; i <= FakeService::kServers; ++i)
-      service_.SetDown(FakeService::AddressOf(i), false);
+    // Only the leader can prove a rollback. The fake ignores a poll's `wait`, so the poller would
+    // stay for about 25 seconds at a second follower.
+    for (const int server : {1, 3}) service_.SetDown(FakeService::AddressOf(server), false);
   }
   template <typename T>
   static bool NamesTheCause(const Expected<T>& result,
