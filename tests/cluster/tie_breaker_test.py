@@ -4,6 +4,7 @@
 """A server with `tie-breaker` votes, and leads only while no other server can."""
 import os
 import unittest
+from pathlib import Path
 
 import election_kit as kit
 import harness
@@ -101,6 +102,8 @@ class TieBreaker(kit.Case):
     @unittest.skipUnless(os.path.exists(faults.FAKETIME), "libfaketime is missing")
     def test_it_passes_over_a_server_with_a_wrong_clock(self):
         self.begin()
+        if "/libc.so" not in Path(f"/proc/{self.east.process.pid}/maps").read_text():
+            self.skipTest("libfaketime cannot change the clock of a static program")
         self.ctl("transfer-leader", self.west.http)
         self.east.kill()
         self.east.environment = faults.Clock(os.path.join(self.east.root, "clock"), 3600).environment()
