@@ -142,14 +142,24 @@ class LiveGroup final : public ContractGroup {
     }
   }
 
+  /// On a busy machine, the leader can lose its quorum meanwhile. The next leader then goes on.
   void Join(RaftId id) {
     StartEmpty(id);
-    RaftNode& leader = node(RaftId(1));
     const Deadline deadline = clock_.Now() + Patiently(std::chrono::seconds(60));
-    Check(Await<void>([&](StatusDone done) { leader.AddLearner(id, std::move(done)); }, deadline,
-                      "adding a learner"));
-    Check(Await<void>([&](StatusDone done) { leader.Promote(id, std::move(done)); }, deadline,
-                      "promoting it"));
+    std::string last_error = "no member leads";
+    EXPECT_TRUE(WaitFor([&] {
+      const auto seat = std::ranges::find_if(
+          seats_, [](const auto& each) { return each.second->node->leadership().is_serving; });
+      if (seat == seats_.end()) return false;
+      RaftNode& leader = *seat->second->node;
+      const consensus::Configuration members = leader.status().configuration;
+      if (members.HasVoter(id)) return true;
+      const auto step = members.Contains(id) ? &RaftNode::Promote : &RaftNode::AddLearner;
+      const Status status = Await<void>(
+          [&](StatusDone done) { (leader.*step)(id, std::move(done)); }, deadline, "joining");
+      if (!status) last_error = status.error().message;
+      return false;
+    })) << last_error;
   }
 
   SystemClock clock_;
