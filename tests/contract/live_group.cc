@@ -142,24 +142,28 @@ class LiveGroup final : public ContractGroup {
     }
   }
 
-  /// On a busy machine, the leader can lose its quorum meanwhile. The next leader then goes on.
   void Join(RaftId id) {
     StartEmpty(id);
+    Check(AskLeader(&RaftNode::AddLearner, id));
+    Check(AskLeader(&RaftNode::Promote, id));
+  }
+
+  /// On a busy machine, the leader can lose its quorum during a change. Only then is the change
+  /// repeated, at the next leader.
+  Status AskLeader(void (RaftNode::*change)(RaftId, StatusDone), RaftId id) {
     const Deadline deadline = clock_.Now() + Patiently(std::chrono::seconds(60));
-    std::string last_error = "no member leads";
-    EXPECT_TRUE(WaitFor([&] {
+    Status status = Fail(ErrorCode::kNotLeader, "no member leads");
+    (void)WaitFor([&] {
       const auto seat = std::ranges::find_if(
           seats_, [](const auto& each) { return each.second->node->leadership().is_serving; });
       if (seat == seats_.end()) return false;
       RaftNode& leader = *seat->second->node;
-      const consensus::Configuration members = leader.status().configuration;
-      if (members.HasVoter(id)) return true;
-      const auto step = members.Contains(id) ? &RaftNode::Promote : &RaftNode::AddLearner;
-      const Status status = Await<void>(
-          [&](StatusDone done) { (leader.*step)(id, std::move(done)); }, deadline, "joining");
-      if (!status) last_error = status.error().message;
-      return false;
-    })) << last_error;
+      status = Await<void>([&](StatusDone done) { (leader.*change)(id, std::move(done)); },
+                           deadline, "changing the membership");
+      return status || (status.error().code != ErrorCode::kNotLeader &&
+                        status.error().code != ErrorCode::kUnknownOutcome);
+    });
+    return status;
   }
 
   SystemClock clock_;
