@@ -4,6 +4,7 @@
 // The servers start from a copy, and so lose changes that a client has seen.
 //
 // Layer: client.
+#include <set>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -19,6 +20,7 @@ class Rollback : public ::testing::Test {
   static constexpr int kLost = 20;
 
   void SetUp() override {
+    service_.EnableBoundedPolls();
     Create("lost", kLost);
     newest_ = service_.cluster();
     Reopen();
@@ -34,13 +36,19 @@ class Rollback : public ::testing::Test {
     client_ = MakeClient(service_, SavingOptions(), files_);
     ASSERT_TRUE(client_->Open());
   }
-  void RestartServersFrom(const ClusterPtr& state) {
+  void StopServers() {
     service_.SetAllDown();
     ASSERT_TRUE(Eventually([&] { return !client_->freshness().last_error.empty(); }));
+  }
+  void StartServers() {
+    for (int i = 1; i <= FakeService::kServers; ++i) {
+      service_.SetDown(FakeService::AddressOf(i), false);
+    }
+  }
+  void RestartServersFrom(const ClusterPtr& state) {
+    StopServers();
     service_.StartFrom(state);
-    // Only the leader can prove a rollback. The fake ignores a poll's `wait`, so the poller would
-    // stay for about 25 seconds at a second follower.
-    for (const int server : {1, 3}) service_.SetDown(FakeService::AddressOf(server), false);
+    StartServers();
   }
   template <typename T>
   static bool NamesTheCause(const Expected<T>& result,
@@ -100,6 +108,20 @@ TEST_F(Rollback, ThePollsNoticeItAndAllCallsFail) {
   EXPECT_TRUE(NamesTheCause(client_->DropDatabase("lost0")));
   EXPECT_EQ(service_.executed(), executed);
   EXPECT_EQ(client_->metadata().index(), newest_->index().value());
+}
+
+TEST_F(Rollback, ThePollsNoticeItAfterTheyMeetBothFollowers) {
+  StopServers();
+  service_.StartFrom(copy_);
+  // The leader can be reached only after both followers have held a poll.
+  service_.SetHook([polled = std::set<std::string>()](const std::string& server,
+                                                      const http::ClientRequest& request) mutable {
+    if (server == "m1:8091") return polled.size() < 2 ? Fault::kRefuse : Fault::kNone;
+    if (request.url.find("&wait=") != std::string::npos) polled.insert(server);
+    return Fault::kNone;
+  });
+  StartServers();
+  EXPECT_TRUE(NamesTheCause(client_->WaitForChange(client_->metadata(), kTestTimeout)));
 }
 
 TEST_F(Rollback, TheCacheReportsNoSuccessBeforeThePollsNoticeIt) {

@@ -34,6 +34,15 @@ std::pair<std::string, std::string> SplitUrl(const std::string& url) {
   return {url.substr(host, path - host), url.substr(path)};
 }
 
+/// The number that follows `key`, such as "index=", in a URL. It is 0 if there is none.
+std::uint64_t NumberAfter(std::string_view key, std::string_view url) {
+  std::uint64_t number = 0;
+  if (const std::size_t at = url.find(key); at != std::string_view::npos) {
+    std::from_chars(url.data() + at + key.size(), url.data() + url.size(), number);
+  }
+  return number;
+}
+
 }  // namespace
 
 bool Eventually(const std::function<bool()>& holds) {
@@ -112,6 +121,11 @@ void FakeService::ReplaceHistory(std::uint8_t group, std::uint64_t index) {
 void FakeService::EnableRelay() {
   const std::lock_guard lock(mutex_);
   has_relay_ = true;
+}
+
+void FakeService::EnableBoundedPolls() {
+  const std::lock_guard lock(mutex_);
+  has_bounded_polls_ = true;
 }
 
 void FakeService::StartFrom(std::shared_ptr<const model::Cluster> copy) {
@@ -244,9 +258,7 @@ std::optional<http::ClientResponse> FakeService::HandleLocked(const std::string&
                             R"("raftAddr":"m1:8089","peers":["m1:8089","m2:8089","m3:8089"]})");
   }
   if (path != "/") return PlainLocked(404, "404 page not found\n");
-  const std::string text = target.substr(target.find("index=") + 6);
-  std::uint64_t seen = 0;
-  std::from_chars(text.data(), text.data() + text.size(), seen);
+  const std::uint64_t seen = NumberAfter("index=", target);
   if (seen < cluster_->index().value()) return SnapshotLocked();
   // Above the Index: another history, answered at the next command (contracts 11).
   held_.emplace(ticket, Held{std::min(MetaIndex(seen), cluster_->index()), server, done});
@@ -278,20 +290,27 @@ void FakeTransport::Shared::Leave(std::uint64_t ticket) {
   if (const auto it = pending.find(ticket); it != pending.end()) it->second.is_left = true;
 }
 
+void FakeTransport::Shared::AnswerAfter(std::uint64_t ticket, Duration wait,
+                                        http::ClientResponse response) {
+  const Instant due = std::chrono::steady_clock::now() + wait;
+  const std::lock_guard lock(mutex);
+  const auto it = pending.find(ticket);
+  if (it == pending.end() || it->second.deadline <= due) return;
+  it->second.deadline = due;
+  it->second.late = std::move(response);
+}
+
 void FakeTransport::Shared::RunTimers() {
   std::unique_lock lock(mutex);
   while (!is_stopped) {
     changed.wait_for(lock, std::chrono::milliseconds(2));
     const Instant now = std::chrono::steady_clock::now();
-    std::vector<std::pair<std::uint64_t, bool>> late;
+    std::vector<std::pair<std::uint64_t, Result<http::ClientResponse>>> late;
     for (const auto& [ticket, request] : pending) {
-      if (request.is_left && request.deadline <= now) late.emplace_back(ticket, request.is_read);
+      if (request.is_left && request.deadline <= now) late.emplace_back(ticket, request.late);
     }
     lock.unlock();
-    for (const auto& [ticket, is_read] : late) {
-      Finish(ticket,
-             Fail(is_read ? ErrorCode::kTimeout : ErrorCode::kUnknownOutcome, "no answer in time"));
-    }
+    for (auto& [ticket, result] : late) Finish(ticket, std::move(result));
     lock.lock();
   }
 }
@@ -305,7 +324,9 @@ void FakeTransport::Send(http::ClientRequest request, http::Client::Done done) {
   const bool is_stopped = [&] {
     const std::lock_guard lock(shared_->mutex);
     if (!shared_->is_stopped) {
-      shared_->pending.emplace(ticket, Pending{request.deadline, IsRead(request), done});
+      const ErrorCode code = IsRead(request) ? ErrorCode::kTimeout : ErrorCode::kUnknownOutcome;
+      shared_->pending.emplace(
+          ticket, Pending{request.deadline, done, false, Fail(code, "no answer in time")});
     }
     return shared_->is_stopped;
   }();
@@ -316,7 +337,9 @@ void FakeTransport::Send(http::ClientRequest request, http::Client::Done done) {
   const auto finish = [shared = shared_, ticket](Result<http::ClientResponse> result) {
     shared->Finish(ticket, std::move(result));
   };
+  const std::chrono::milliseconds wait(NumberAfter("&wait=", request.url));
   std::optional<http::ClientResponse> response;
+  std::optional<http::ClientResponse> unchanged;
   std::vector<std::pair<http::Client::Done, http::ClientResponse>> woken;
   Fault fault = Fault::kNone;
   {
@@ -334,6 +357,9 @@ void FakeTransport::Send(http::ClientRequest request, http::Client::Done done) {
       const auto alias = service_.aliases_.find(server);
       const std::string& asked = alias == service_.aliases_.end() ? server : alias->second;
       if (!response) response = service_.HandleLocked(asked, request, ticket, finish);
+      if (!response && service_.has_bounded_polls_ && wait.count() > 0) {
+        unchanged = service_.PlainLocked(204, "");
+      }
       woken = service_.TakeWokenLocked();
     }
   }
@@ -357,6 +383,7 @@ void FakeTransport::Send(http::ClientRequest request, http::Client::Done done) {
     case Fault::kNone:
       break;
   }
+  if (unchanged) shared_->AnswerAfter(ticket, wait, std::move(*unchanged));
   if (!response) return shared_->Leave(ticket);
   finish(std::move(*response));
 }

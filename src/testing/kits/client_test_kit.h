@@ -79,6 +79,8 @@ class FakeService {
   void ReplaceHistory(std::uint8_t group, std::uint64_t index);
   /// Followers relay on request. Without this they always redirect, as those of 0.8.0 do.
   void EnableRelay();
+  /// A held poll gets status 204 when its `wait` has passed. Without this, `wait` is ignored.
+  void EnableBoundedPolls();
   /// Replaces the state with an earlier cluster(). Polls that are held notice nothing.
   void StartFrom(std::shared_ptr<const model::Cluster> copy);
   /// Every session of a client is forgotten.
@@ -126,6 +128,7 @@ class FakeService {
   std::string leader_ = AddressOf(1);
   bool is_foreign_ = false;
   bool has_relay_ = false;
+  bool has_bounded_polls_ = false;
   int executed_ = 0;
   std::uint64_t entries_ = 10;
   std::uint64_t next_ticket_ = 1;
@@ -146,10 +149,11 @@ class FakeTransport final : public Transport {
  private:
   struct Pending {
     Deadline deadline;
-    bool is_read = false;
     http::Client::Done done;
     /// Send() has left it without an answer: only then is it the timers'.
     bool is_left = false;
+    /// The result at the deadline.
+    Result<http::ClientResponse> late;
   };
   /// Shared with requests that the service holds, which may outlive the transport.
   struct Shared {
@@ -160,6 +164,8 @@ class FakeTransport final : public Transport {
     /// Once only for each ticket; later calls do nothing.
     void Finish(std::uint64_t ticket, Result<http::ClientResponse> result);
     void Leave(std::uint64_t ticket);
+    /// Answers with `response` after `wait`, unless the request ends earlier.
+    void AnswerAfter(std::uint64_t ticket, Duration wait, http::ClientResponse response);
     void RunTimers();
   };
 
