@@ -209,8 +209,17 @@ class Migration(unittest.TestCase):
             expected = {f"q{n}" for n in steps}
             expected |= {kind + phase for kind in ("", "grant to ", "to ") for phase in ("old", "almanac", "back")}
         self.assertEqual(expected - objects_in(harness.state_of(self.cluster.leader())), set())
+        self.assert_counts(counts, hidden_max=1 if scenario.REAL else 0)
         for node in self.cluster.data:
-            self.assertEqual({name: node.count("db", name) for name in counts}, counts, node.name)
+            node.stop()
+        for node in self.cluster.data:
+            node.start()
+        self.assert_counts(counts, hidden_max=0)
+
+    def assert_counts(self, counts, hidden_max):
+        """A real node can hide a shard's first write until its restart: docs/data_nodes.md, "An idle shard"."""
+        for node, (name, count) in itertools.product(self.cluster.data, counts.items()):
+            self.assertIn(count - node.count("db", name), range(hidden_max + 1), f"{node.name} lacks points of {name}")
 
 
 if __name__ == "__main__":
