@@ -209,17 +209,17 @@ class Migration(unittest.TestCase):
             expected = {f"q{n}" for n in steps}
             expected |= {kind + phase for kind in ("", "grant to ", "to ") for phase in ("old", "almanac", "back")}
         self.assertEqual(expected - objects_in(harness.state_of(self.cluster.leader())), set())
-        self.assert_counts(counts, hidden_max=1 if scenario.REAL else 0)
+        # A real node can hide the first write to a new shard until it restarts; see docs/data_nodes.md.
+        may_lack = (0, 1) if scenario.REAL else (0,)
+        for node in self.cluster.data:
+            self.assertEqual(node.count("db", "one_shard_group"), counts["one_shard_group"], node.name)
+            self.assertIn(counts["new_shard_groups"] - node.count("db", "new_shard_groups"), may_lack, node.name)
         for node in self.cluster.data:
             node.stop()
         for node in self.cluster.data:
             node.start()
-        self.assert_counts(counts, hidden_max=0)
-
-    def assert_counts(self, counts, hidden_max):
-        """A real node can hide a shard's first write until its restart: docs/data_nodes.md, "An idle shard"."""
-        for node, (name, count) in itertools.product(self.cluster.data, counts.items()):
-            self.assertIn(count - node.count("db", name), range(hidden_max + 1), f"{node.name} lacks points of {name}")
+        for node in self.cluster.data:
+            self.assertEqual({name: node.count("db", name) for name in counts}, counts, node.name)
 
 
 if __name__ == "__main__":
