@@ -123,8 +123,11 @@ class IndexCheck {
     // missing ones.
     const Attempt<std::uint64_t> before = counts ? CountIndexed() : Attempt<std::uint64_t>(0);
     if (!before) return tl::unexpected(before.error());
+    // An incremental scan can keep the series of a file that has gone. That only sends a check on
+    // to Compare(), whose scan is whole. A repair would write such series into the index.
+    const Evidence evidence = mode == IndexMode::kCheck ? Evidence::kAny : Evidence::kWhole;
     const Status scanned =
-        reader_.EnsureSafeToFlush().and_then([&] { return Scan(); }).and_then([&] {
+        reader_.EnsureSafeToFlush().and_then([&] { return Scan(evidence); }).and_then([&] {
           return Visit([&](std::string_view series) { return series_.Add(series); });
         });
     if (!scanned) return FirstReadFailure(scanned.error());
@@ -171,11 +174,11 @@ class IndexCheck {
     return *count;
   }
 
-  Status Scan() {
+  Status Scan(Evidence evidence) {
     const auto is_needed = [](const KnownFile& file) {
       return file.lacks_deletions() || file.kept == nullptr;
     };
-    return reader_.Scan(Evidence::kWhole, is_needed).map([&](KnownFiles files) {
+    return reader_.Scan(evidence, is_needed).map([&](KnownFiles files) {
       files_ = std::move(files);
     });
   }
@@ -199,7 +202,7 @@ class IndexCheck {
       }
       if (step || !reader_.streams().TakeFileGoneFlag() || attempts == kSeriesReadAttemptsMax)
         return step;
-      if (Status scanned = Scan(); !scanned) return scanned;
+      if (Status scanned = Scan(Evidence::kWhole); !scanned) return scanned;
     }
   }
 
@@ -210,7 +213,7 @@ class IndexCheck {
     if (!first) return tl::unexpected(first.error());
     if (*first >= series_.size()) return {};
     series_.Seal();
-    const Status marked = Scan().and_then([&] {
+    const Status marked = Scan(Evidence::kWhole).and_then([&] {
       return Visit([&](std::string_view series) {
         series_.Mark(series);
         return Status();

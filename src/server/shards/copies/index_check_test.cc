@@ -127,5 +127,57 @@ TEST_F(IndexCheckTest, AMissingCopyIsNoFinding) {
             Outcome::kSourceUnlisted);
 }
 
+/// A large copy that has taken a write since its comparison. The parameter is the number of values
+/// in its old file.
+class BusyIndexCheck : public IndexCheckTest, public ::testing::WithParamInterface<std::int64_t> {
+ protected:
+  void SetUp() override {
+    Tuning tuning;
+    tuning.large_bytes = 4 << 10;
+    Restart(tuning);
+    for (MemoryNode* node : {&s_, &d_}) {
+      node->copy = std::make_unique<MemoryCopy>();
+      node->copy->block_values = 1000;
+      Fill(*node, Integers(Host(1) + "#!~#a", 0, 1));
+      Fill(*node, Integers(Host(2) + "#!~#a", 0, GetParam()));
+    }
+    ASSERT_TRUE(Merge({.mode = Mode::kCompare, .counts_surplus = true}).IsSettled());
+    s_.copy->Write(Integers(Host(3) + "#!~#a", 0, 1));
+    s_.streamed_bytes = 0;
+  }
+  /// Removes the small file of Host(1), as a compaction does if all its values are deleted.
+  void LoseOldestFile() { s_.copy->files.erase(s_.copy->files.begin()); }
+};
+
+TEST_P(BusyIndexCheck, StreamsOnlyTheNewFiles) {
+  EXPECT_EQ(Check().unindexed, 0U);
+  EXPECT_GT(s_.streamed_bytes, 0U);
+  EXPECT_LT(s_.streamed_bytes, 4U << 10) << "of " << s_.copy->FileBytes();
+}
+
+TEST_P(BusyIndexCheck, FindsAMissingSeriesOfAnOldFile) {
+  s_.copy->unindexed = {Host(2)};
+  EXPECT_EQ(Check().unindexed, 1U);
+}
+
+TEST_P(BusyIndexCheck, FindsAMissingSeriesOfANewFile) {
+  s_.copy->unindexed = {Host(3)};
+  EXPECT_EQ(Check().unindexed, 1U);
+}
+
+TEST_P(BusyIndexCheck, ASeriesOfAFileThatHasGoneIsNoFinding) {
+  LoseOldestFile();
+  EXPECT_EQ(Check().unindexed, 0U);
+}
+
+TEST_P(BusyIndexCheck, ARepairWritesNoSeriesOfAFileThatHasGone) {
+  LoseOldestFile();
+  s_.copy->unindexed = {Host(2)};
+  EXPECT_EQ(Check(IndexMode::kRepair).repaired, 1U);
+  EXPECT_EQ(s_.index_points, 2U);
+}
+
+INSTANTIATE_TEST_SUITE_P(TwoSizes, BusyIndexCheck, ::testing::Values(1000, 10'000));
+
 }  // namespace
 }  // namespace almanac::server::copies
