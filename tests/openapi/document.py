@@ -183,4 +183,5 @@ class Document:
 def is_of(value, kind):
     return {"null": value is None, "boolean": isinstance(value, bool), "string": isinstance(value, str),
             "array": isinstance(value, list), "object": isinstance(value, dict),
+            "number": isinstance(value, (int, float)) and not isinstance(value, bool),
             "integer": isinstance(value, int) and not isinstance(value, bool)}[kind]
