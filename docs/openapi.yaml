@@ -949,9 +949,24 @@ paths:
                 name: {type: string, description: The manifest's file name.}
                 shards: {type: integer}
                 bytes: {type: integer}
-                doubts: {type: integer}
+                doubts: {type: integer, description: The shards that may lack points; all of them if the backup could not ask for lost shards.}
                 selection: {type: string, description: What the backup was limited to.}
       responses: *done
+  /fit-shards:
+    get:
+      operationId: fitShards
+      summary: The replicated shards of which `backup -skip-compare` may read one replica. It first lists every data node, and reads its statistics.
+      x-right: admin
+      responses:
+        "200":
+          description: From the leader.
+          headers: *answered
+          content: {application/json: {schema: {type: object, required: [shards], properties: {shards: {type: array, items: {type: integer}}}}}}
+        "307": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /merges:
     post:
       operationId: recordMerge

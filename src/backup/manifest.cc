@@ -42,6 +42,7 @@ json::object EntryJson(const ArchiveEntry& entry) {
   if (entry.proof != Proof::kUnrecorded) {
     object["proof"] = kProofNames.at(static_cast<std::size_t>(entry.proof));
   }
+  if (entry.is_uncompared) object["uncompared"] = true;
   if (entry.type) object["type"] = NameOfType(*entry.type);
   json::array set_aside;
   for (const ArchiveEntry& part : entry.set_aside) set_aside.push_back(EntryJson(part));
@@ -66,6 +67,19 @@ std::uint64_t TarBytesOf(const ShardArchives& archives) {
 std::string NameShardIds(const std::vector<ShardId>& shards) {
   constexpr std::size_t kNamedMax = 50;
   return NameList("shard", shards, kNamedMax);
+}
+
+std::vector<ShardId> UncomparedShards(const Manifest& manifest) {
+  std::vector<ShardId> shards;
+  for (const ArchiveEntry& entry : manifest.files) {
+    if (entry.is_uncompared) shards.push_back(entry.shard);
+  }
+  return shards;
+}
+
+std::string DescribeUncompared(const std::vector<ShardId>& shards) {
+  return "has one uncompared replica of " + NameShardIds(shards) +
+         " (-skip-compare), so it lacks any points that only another replica had";
 }
 
 std::string Describe(const Selection& selection) {

@@ -63,6 +63,8 @@ struct ArchiveEntry {
   std::vector<ArchiveEntry> set_aside = {};
   std::optional<tsm::ValueType> type = {};  ///< Only within `set_aside`.
   Proof proof = Proof::kUnrecorded;
+  /// It holds one replica that was not compared with the others, as -skip-compare allows.
+  bool is_uncompared = false;
   friend bool operator==(const ArchiveEntry&, const ArchiveEntry&) = default;
 };
 
@@ -115,6 +117,12 @@ struct Manifest {
   [[nodiscard]] bool is_almanacs() const { return cluster_id.has_value(); }
   friend bool operator==(const Manifest&, const Manifest&) = default;
 };
+
+/// The shards whose archives are uncompared, in ascending order.
+[[nodiscard]] std::vector<ShardId> UncomparedShards(const Manifest& manifest);
+
+/// What ArchiveEntry::is_uncompared means for `shards`. It follows the name of the backup.
+[[nodiscard]] std::string DescribeUncompared(const std::vector<ShardId>& shards);
 
 /// Begins with a checksum of the rest, so that an edit is noticed. `cluster_id` must be set.
 [[nodiscard]] std::string EncodeManifest(const Manifest& manifest);

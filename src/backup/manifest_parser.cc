@@ -114,6 +114,7 @@ ArchiveEntry EntryOf(const json::value& object, ManifestFields& fields) {
   const auto proof = std::ranges::find(kProofNames, fields.Text(object, "proof"));
   entry.proof =
       proof == kProofNames.end() ? Proof::kNone : static_cast<Proof>(proof - kProofNames.begin());
+  entry.is_uncompared = fields.Flag(object, "uncompared");
   for (const json::value& value : fields.List(object, "setAside")) {
     ArchiveEntry& part = entry.set_aside.emplace_back(EntryOf(value, fields));
     part.type = ParseTypeName(fields.Text(value, "type"));

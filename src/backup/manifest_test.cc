@@ -24,6 +24,7 @@ Manifest SampleManifest() {
   set_aside.type = tsm::ValueType::kUnsigned;
   manifest.files[0].set_aside = {set_aside};
   manifest.files[0].proof = Proof::kSize;
+  manifest.files[0].is_uncompared = true;
   manifest.unconfirmed_nodes = {"data2:8088"};
   manifest.may_miss_loss = true;
   manifest.doubts[ShardId(3)] = {"one", "two"};

@@ -83,6 +83,7 @@ Listing Nodes::ListingOf(const std::string& address, Instant since) {
     const WallTime modified =
         ParseGoTime(copy.last_modified).value_or(std::nullopt).value_or(WallTime());
     listing.copies[shard] = {copy.size_bytes, modified};
+    if (copy.state == "hot") listing.hot.insert(shard);
     listing.versions[shard] = datanode::ListedVersion(copy);
   }
   return listing;

@@ -105,6 +105,7 @@ std::vector<std::string> AssessListedCopies(const Listings& listings, ShardWork*
       shard->is_disturbed = true;
     } else if (copy != listing.copies.end()) {
       shard->copies[node] = copy->second;
+      if (listing.hot.contains(id)) shard->is_busy = true;
     } else if (!listing.failure.empty() || broken != listing.broken.end()) {
       is_any_owner_unknown = true;
       doubts.push_back(
@@ -140,6 +141,12 @@ void ReuseVerdict(const Verdict& verdict, const Listings& listings, ShardWork* s
   if (hash.Finish() != verdict.listings) return;
   shard->are_copies_equal = true;
   shard->verified_digests = std::move(digests);
+}
+
+void SkipComparison(ShardWork* shard) {
+  shard->skips_comparison = shard->need == Need::kCopy && shard->is_busy && shard->doubts.empty() &&
+                            shard->outranked.empty() &&
+                            std::ranges::equal(std::views::keys(shard->copies), shard->owners);
 }
 
 void ReuseArchive(ShardWork* shard) {

@@ -33,6 +33,7 @@ struct Listing {
   std::map<ShardId, CopyStamp> copies;
   std::map<ShardId, std::string> broken;        ///< Copies that the node lists with an error.
   std::map<ShardId, std::uint64_t> versions{};  ///< The datanode::ListedVersion() of `copies`.
+  std::set<ShardId> hot{};  ///< Copies with cached points, or that are not fully compacted.
 };
 using Listings = std::map<NodeId, Listing>;
 
@@ -80,6 +81,16 @@ struct ShardWork {
   /// The nodes that a job is adding to the owners, or has just removed. They may have missed
   /// overwrites, so the other copies' values win.
   std::set<NodeId> outranked = {};
+  /// An owner has listed its copy as hot during this backup, even if only before the flush.
+  bool is_busy = false;
+  /// The backup reads one copy without a comparison; see SkipComparison().
+  bool skips_comparison = false;
+
+  [[nodiscard]] bool reads_one_copy() const { return are_copies_equal || skips_comparison; }
+  /// No comparison has run for this backup, so one must run if that copy shows any fault.
+  [[nodiscard]] bool defers_comparison() const {
+    return skips_comparison || !verified_digests.empty();
+  }
 };
 
 /// The leader's record that the replicas of a shard were equal.
@@ -91,6 +102,10 @@ struct Verdict {
 /// Sets `are_copies_equal` and `verified_digests` if the shard has no doubt, and every owner lists
 /// it as it did for the verdict.
 void ReuseVerdict(const Verdict& verdict, const Listings& listings, ShardWork* shard);
+
+/// Sets `skips_comparison` if the shard is busy and has no doubt, and every owner lists a copy.
+/// Call it only if the leader finds all owners fit, and all handoff queues are known.
+void SkipComparison(ShardWork* shard);
 
 /// Returns the selected shards in ascending order of id. It includes expired groups, but not
 /// deleted ones. `_internal` is left out unless `selection` names it.

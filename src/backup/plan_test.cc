@@ -6,6 +6,8 @@
 // Layer: backup.
 #include "backup/plan.h"
 
+#include <functional>
+
 #include <gmock/gmock.h>
 
 namespace almanac::backup {
@@ -68,6 +70,26 @@ TEST_F(BackupPlan, OnlyACopyThatWasNeverWrittenIsEmptyWithoutAReopening) {
   EXPECT_FALSE(may_have_files(6, 6));
   EXPECT_TRUE(may_have_files(0, 6));
   EXPECT_TRUE(may_have_files(6, 100));
+}
+
+TEST_F(BackupPlan, OnlyABusyShardWithoutADoubtSkipsItsComparison) {
+  const auto skips = [&](const std::function<void(ShardWork&)>& change = nullptr) {
+    ShardWork shard = shard_;
+    shard.doubts = AssessListedCopies(listings_, &shard);
+    if (change) change(shard);
+    SkipComparison(&shard);
+    return shard.skips_comparison;
+  };
+  at(2).copies[id_] = {101, {6}};
+  EXPECT_FALSE(skips()) << "it is at rest";
+  at(2).hot = {id_};
+  EXPECT_TRUE(skips());
+  EXPECT_FALSE(skips([](ShardWork& shard) { shard.doubts = {"a queue"}; }));
+  EXPECT_FALSE(skips([](ShardWork& shard) { shard.outranked = {NodeId(1)}; }));
+  EXPECT_FALSE(skips([](ShardWork& shard) { shard.copies.erase(NodeId(1)); }));
+  EXPECT_FALSE(skips([](ShardWork& shard) { shard.need = Need::kComparison; }));
+  at(3).copies[id_] = {1, {1}};
+  EXPECT_FALSE(skips()) << "a node that is no owner has a copy";
 }
 
 TEST_F(BackupPlan, DoubtsEveryCopyThatItDoesNotRead) {

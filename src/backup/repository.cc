@@ -309,7 +309,10 @@ Status Repository::WriteArchive(
   }
   written->proof = confirmation->is_whole() ? Proof::kStream : Proof::kNone;
   for (ArchiveEntry& part : written->set_aside) part.proof = written->proof;
-  if (confirmation->is_whole() && written->set_aside.empty()) written->copies = entry->copies;
+  written->is_uncompared = entry->is_uncompared;
+  if (confirmation->is_whole() && written->set_aside.empty() && !written->is_uncompared) {
+    written->copies = entry->copies;
+  }
   *entry = std::move(*written);
   Manifest record = head_;
   record.files = {*entry};

@@ -77,7 +77,8 @@ class Repository {
 
   /// Makes the archive that `fill` writes durable, and completes `*entry`. `fill` returns the
   /// weakest confirmation of its streams, which must not be a contradiction. An archive that is not
-  /// confirmed, or has set values aside, loses its `copies`, so that no later backup reuses it.
+  /// confirmed, is uncompared, or has set values aside, loses its `copies`, so that no later backup
+  /// reuses it.
   [[nodiscard]] Status WriteArchive(
       ArchiveEntry* entry,
       const std::function<Result<datanode::StreamConfirmation>(ShardWriter&)>& fill);

@@ -37,15 +37,15 @@ int AttemptsFor(const Error& error) {
 
 /// Returns the owners that have a copy, with the best one last. If the copies are equal, that is
 /// `preferred`, or else the least loaded node. If they differ, it is the owner of the largest copy
-/// that is not outranked, so that its values win in a restore.
+/// that is not outranked, so that its values win in a restore. If they are not compared, it is
+/// `preferred`, or else the owner of the largest copy.
 std::vector<NodeId> OrderCopies(const ShardWork& shard, NodeId preferred,
                                 std::map<NodeId, std::uint64_t>& load) {
   std::vector<NodeId> copies;
   for (const auto& [node, stamp] : shard.copies) copies.push_back(node);
   std::ranges::sort(copies, {}, [&](NodeId node) {
-    return shard.are_copies_equal
-               ? std::tuple(node == preferred, ~load[node], node)
-               : std::tuple(!shard.outranked.contains(node), shard.copies.at(node).bytes, node);
+    return std::tuple(shard.reads_one_copy() ? node == preferred : !shard.outranked.contains(node),
+                      shard.are_copies_equal ? ~load[node] : shard.copies.at(node).bytes, node);
   });
   return copies;
 }
@@ -86,7 +86,7 @@ Status Transfers::Run(const std::vector<ShardWork*>& shards) {
   for (ShardWork* shard : shards) {
     const std::vector<NodeId> copies = OrderCopies(*shard, env_.preferred_node, load);
     for (const auto& [node, stamp] : shard->copies) {
-      if (shard->are_copies_equal && node != copies.back()) continue;
+      if (shard->reads_one_copy() && node != copies.back()) continue;
       load[node] += stamp.bytes + 1;
       progress_.bytes += stamp.bytes;
     }
@@ -103,7 +103,7 @@ void Transfers::Save(ShardWork& shard, std::vector<NodeId> copies) {
   std::map<NodeId, int> attempts;
   std::vector<std::string> failures;
   while (!copies.empty() && !env_.stop.stop_requested()) {
-    Attempt attempt{shard.are_copies_equal ? std::vector{copies.back()} : copies,
+    Attempt attempt{shard.reads_one_copy() ? std::vector{copies.back()} : copies,
                     !attempts.empty()};
     Status written = WriteArchive(shard, attempt);
     if (attempt.has_changed_types) {
@@ -115,12 +115,13 @@ void Transfers::Save(ShardWork& shard, std::vector<NodeId> copies) {
       break;
     }
     const NodeId node = attempt.failed;
+    const bool is_last = ++attempts[node] >= AttemptsFor(written.error());
     if (node == NodeId()) {
       const std::lock_guard lock(mutex_);
       if (env_.stop.request_stop()) failure_ = written;
-    } else if (!shard.verified_digests.empty()) {
+    } else if (!shard.verified_digests.empty() || (shard.skips_comparison && is_last)) {
       break;
-    } else if (++attempts[node] >= AttemptsFor(written.error())) {
+    } else if (is_last) {
       failures.push_back("cannot read the copy on " + env_.nodes.AddressOf(node) + ": " +
                          written.error().message);
       std::erase(copies, node);
@@ -156,6 +157,7 @@ void Transfers::Accept(Attempt attempt, ShardWork& shard, Duration elapsed) {
 Status Transfers::WriteArchive(const ShardWork& shard, Attempt& attempt) {
   ArchiveEntry& entry = attempt.entry;
   entry = {shard.path.database, shard.path.policy, shard.path.id, "", 0, clock_.WallNow()};
+  entry.is_uncompared = shard.skips_comparison;
   if (shard.archive) {
     entry.copied_at = std::max(entry.copied_at, {shard.archive->copied_at.unix_nanos + 1});
   }
@@ -193,9 +195,12 @@ Result<datanode::StreamConfirmation> Transfers::AddCopies(const ShardWork& shard
     });
     if (!read) return tl::unexpected(read.error());
   }
+  if (shard.defers_comparison() &&
+      (!weakest.is_whole() || !attempt.doubts.empty() || !attempt.types.Conflicts().empty())) {
+    return Fail(ErrorCode::kPrecondition, "the copy may lack points");
+  }
   if (!shard.verified_digests.empty() &&
-      (!weakest.is_whole() || !attempt.doubts.empty() ||
-       attempt.digest.Finish().value != shard.verified_digests.at(attempt.sources.front()))) {
+      attempt.digest.Finish().value != shard.verified_digests.at(attempt.sources.front())) {
     return Fail(ErrorCode::kRejected, "the files are not those that were verified");
   }
   attempt.failed = NodeId();

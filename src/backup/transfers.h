@@ -47,8 +47,8 @@ class Transfers {
   explicit Transfers(const TransferEnvironment& environment);
 
   /// Gives each shard a new archive, or a doubt. Fails only if the store cannot be written. The
-  /// exception is a shard with `verified_digests`: if its copy is unreadable or has another digest,
-  /// the shard is left as it is, and the caller must have it compared.
+  /// exception is a shard that defers its comparison: if its copy is unreadable, raises a doubt or
+  /// has another digest, the shard is left as it is, and the caller must have it compared.
   [[nodiscard]] Status Run(const std::vector<ShardWork*>& shards);
   [[nodiscard]] std::uint64_t bytes_read() const { return progress_.bytes_read; }
 

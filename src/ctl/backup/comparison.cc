@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -116,6 +117,22 @@ void ReuseVerdicts(Invocation& invocation, const backup::Listings& listings,
   for (backup::ShardWork* shard : shards) {
     const auto found = verdicts.find(shard->path.id);
     if (found != verdicts.end()) backup::ReuseVerdict(found->second, listings, shard);
+  }
+}
+
+void SkipComparisons(Invocation& invocation, const std::vector<backup::ShardWork*>& shards) {
+  if (std::ranges::none_of(shards, &backup::ShardWork::is_busy)) return;
+  const JsonReply reply = JobClient(invocation).Get("/fit-shards");
+  if (!reply) {
+    return invocation.Warn("-skip-compare has no effect, because the leader " +
+                           (reply.error().status == 404
+                                ? "is too old to say which replicas are fit"
+                                : "did not say which replicas are fit: " + reply.error().message));
+  }
+  std::set<ShardId> fit;
+  for (const std::uint64_t id : http::JsonNumbers(*reply, "shards")) fit.emplace(id);
+  for (backup::ShardWork* shard : shards) {
+    if (fit.contains(shard->path.id)) backup::SkipComparison(shard);
   }
 }
 

@@ -7,6 +7,7 @@
 #include "ctl/backup/options.h"
 
 #include <algorithm>
+#include <any>
 #include <array>
 #include <optional>
 #include <tuple>
@@ -16,12 +17,17 @@
 #include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "ctl/backup/node_access.h"
+#include "ctl/command_line/own_flags.h"
 
 namespace almanac::ctl {
 namespace {
 
 /// With default settings, a node drops an empty queue from its list within a minute.
 constexpr std::chrono::minutes kDefaultPatience{2};
+
+struct OwnBackupFlags {
+  bool skip_compare = false;
+};
 
 tl::unexpected<CommandError> InvalidFlag(const std::string& flag, const std::string& value,
                                          std::string next) {
@@ -69,6 +75,9 @@ tl::expected<BackupAction, CommandError> ParseAction(const CommandFlags& flags,
       action == BackupAction::kVerify || action == BackupAction::kOnlyPrune;
   if (reads_directory && !flags.backup_from.empty()) {
     return UsageError(name + " cannot be combined with -from");
+  }
+  if (action != BackupAction::kEstimate && options.skips_comparisons) {
+    return UsageError(name + " cannot be combined with -skip-compare");
   }
   if (action != BackupAction::kEstimate &&
       (options.is_full || options.selection != backup::Selection())) {
@@ -121,6 +130,8 @@ FlagTable<CommandFlags> BackupFlags() {
       {"end", "time", "only points up to and including this time", &CommandFlags::backup_end},
       {"from", "address", "of equal replicas, read the one on this data node",
        &CommandFlags::backup_from},
+      {"skip-compare", "", "read one replica of each busy, healthy shard, without a comparison",
+       OwnFlag<&OwnBackupFlags::skip_compare>},
       {"estimate", "", "print how much would be transferred, and change nothing",
        &CommandFlags::estimate},
       {"rate", "bytes", "read at most this much a second from all nodes together, such as 50MiB",
@@ -161,6 +172,8 @@ tl::expected<BackupOptions, CommandError> ParseBackupOptions(const CommandFlags&
   BackupOptions options;
   options.directory = arguments[0];
   options.is_full = flags.full_backup || strategy == "full";
+  const auto* own = std::any_cast<OwnBackupFlags>(&flags.own);  // `usage` has none.
+  options.skips_comparisons = own != nullptr && own->skip_compare;
   options.selection = *selection;
   options.patience = flags.wait == Duration::zero()
                          ? Duration(kDefaultPatience)

@@ -21,6 +21,7 @@ struct BackupOptions {
   BackupAction action = BackupAction::kBackUp;
   std::string directory;
   bool is_full = false;
+  bool skips_comparisons = false;
   backup::Selection selection;
   NodeId preferred_node;               ///< Of -from, once the metadata is known; 0: none.
   std::size_t keep = 0;                ///< 0: do not prune.

@@ -103,6 +103,11 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
         " can confirm that it sent all files; let this machine reach its HTTP port, and "
         "if it sets pprof-auth-enabled, add -data-user and -data-pwd-file");
   }
+  const std::vector<ShardId> uncompared = backup::UncomparedShards(manifest);
+  if (!uncompared.empty()) {
+    invocation.out() << "Did not compare the replicas of " << backup::NameShardIds(uncompared)
+                     << "\n";
+  }
   if (!summary.deleted.empty()) {
     invocation.out() << "Left out " << backup::NameShardIds(summary.deleted)
                      << ", deleted during the backup\n";
@@ -122,7 +127,8 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
       .Raw("doubts", "[" + doubts + "]")
       .Raw("deleted", "[" + FormatList(summary.deleted, ",") + "]")
       .Texts("unseen-queues", manifest.unseen_queues)
-      .Raw("unconfirmed", "[" + unconfirmed + "]");
+      .Raw("unconfirmed", "[" + unconfirmed + "]")
+      .Raw("uncompared", "[" + FormatList(uncompared, ",") + "]");
   invocation.SetAnswer(answer.ToString());
   return answer;
 }

@@ -184,6 +184,7 @@ class PointBackup {
       if (shard.is_disturbed && !shard.doubts.empty()) disturbance.shards.insert(shard.path.id);
     }
     if (disturbance.shards.empty()) return false;
+    is_first_pass_ = false;
     const std::optional<model::PublicState> state =
         AwaitShardsSettled(invocation_, client_, options_, disturbance);
     if (!state) return false;
@@ -284,8 +285,11 @@ class PointBackup {
       shard.doubts.insert(shard.doubts.end(), queued->second.begin(), queued->second.end());
     }
     const std::vector<backup::ShardWork*> replicated = ShardsToCompare();
-    if (are_all_queues_seen_ && !replicated.empty())
-      ReuseVerdicts(invocation_, listings, replicated);
+    if (!are_all_queues_seen_ || replicated.empty()) return {};
+    ReuseVerdicts(invocation_, listings, replicated);
+    // Each shard of a later pass has just had a doubt.
+    if (options_.skips_comparisons && is_first_pass_)
+      SkipComparisons(invocation_, ShardsToCompare());
     return {};
   }
 
@@ -294,7 +298,7 @@ class PointBackup {
     for (backup::ShardWork& shard : shards_) {
       // The leader compares only the owners.
       if (shard.need != backup::Need::kNothing && shard.copies.size() > 1 &&
-          !shard.are_copies_equal && !former_owners_.contains(shard.path.id)) {
+          !shard.reads_one_copy() && !former_owners_.contains(shard.path.id)) {
         replicated.push_back(&shard);
       }
     }
@@ -318,14 +322,14 @@ class PointBackup {
       if (shard.need != backup::Need::kNothing) changed.push_back(&shard);
     }
     Result<std::uint64_t> bytes = Transfer(repository, changed);
-    // Only the shards remain whose files did not match their verdict.
+    // Only the shards remain whose one copy turned out not to be enough.
     std::erase_if(changed, [](const backup::ShardWork* shard) {
-      return shard->was_copied || shard->verified_digests.empty();
+      return shard->was_copied || !shard->defers_comparison();
     });
     if (!bytes || changed.empty()) return bytes;
     for (backup::ShardWork* shard : changed) {
       shard->verified_digests.clear();
-      shard->are_copies_equal = false;
+      shard->are_copies_equal = shard->skips_comparison = false;
     }
     Compare(changed);
     return Transfer(repository, changed).map([&](std::uint64_t more) { return *bytes + more; });
@@ -395,6 +399,7 @@ class PointBackup {
   std::set<NodeId> absent_;                ///< The nodes that failed the first listing of a pass.
   backup::QueueDoubts queues_;
   bool are_all_queues_seen_ = false;
+  bool is_first_pass_ = true;
   std::map<ShardId, std::set<NodeId>> former_owners_;  ///< Those that the current pass reads.
   NewOwners new_owners_;  ///< Read after the metadata of the current pass, and before its copies.
   std::set<ShardId> copied_;

@@ -4,8 +4,8 @@
 // A backup of points: waits for handoff, flushes, compares replicas, copies what changed, commits.
 //
 // Layer: ctl. The backup holds every point that was acknowledged before `metadata` was read, or
-// names the shard as a doubt or as unconfirmed. It leaves out the shards that are deleted before it
-// ends.
+// names the shard as a doubt, as unconfirmed or as uncompared. It leaves out the shards that are
+// deleted before it ends.
 #pragma once
 
 #include <cstdint>

@@ -94,6 +94,7 @@ CommandResult CheckDirectoryOfShard(const Invocation& invocation, const CommandF
     if (!value.empty()) words += std::string(" -") + flag + " " + ShellWord(value);
   }
   if (options.is_full) words += " -full";
+  if (options.skips_comparisons) words += " -skip-compare";
   if (flags.estimate) words += " -estimate";
   if (flags.data_tls) words += " -data-tls";
   const std::string own = store.PathOf("shard-" + flags.backup_shard);

@@ -10,6 +10,7 @@
 #include "backup/directory.h"
 #include "base/check.h"
 #include "base/numbers.h"
+#include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "ctl/backup/location.h"
 #include "ctl/backup/node_access.h"
@@ -117,9 +118,17 @@ tl::expected<MergeOptions, CommandError> MergeOptionsOf(const CommandFlags& flag
   });
 }
 
+/// Adds what the table's `Doubts` does not count.
+void AddCaveatsOfBackup(const backup::Manifest& manifest, std::vector<std::string>* caveats) {
+  if (const auto shards = backup::UncomparedShards(manifest); !shards.empty()) {
+    caveats->push_back(manifest.name + " " + backup::DescribeUncompared(shards));
+  }
+}
+
 /// One row for each database of each manifest.
 CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoices& choices) {
   std::vector<TableRow> table = {{"Backup", "Database", "Shards", "Size", "Doubts", "Selection"}};
+  std::vector<std::string> caveats;
   std::string json;
   for (const std::string& name : choices.manifests) {
     const auto manifest = backup::ReadManifest(*choices.store, name);
@@ -130,10 +139,12 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
       invocation.Warn(manifest.error().message);
       continue;
     }
+    AddCaveatsOfBackup(*manifest, &caveats);
     struct Total {
       std::uint64_t shards = 0;
       std::uint64_t bytes = 0;
       std::uint64_t doubts = 0;
+      std::vector<ShardId> uncompared;
     };
     std::map<std::string, Total> totals;
     // The manifest does not name the database of a shard without an archive, so it counts for all.
@@ -143,6 +154,7 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
       ++total.shards;
       total.bytes += entry.tar_bytes;
       total.doubts += manifest->doubts.count(entry.shard);
+      if (entry.is_uncompared) total.uncompared.push_back(entry.shard);
       unarchived -= manifest->doubts.count(entry.shard);
     }
     if (totals.empty()) totals[""] = {};
@@ -159,11 +171,14 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
                   .Number("bytes", total.bytes)
                   .Number("doubts", total.doubts + unarchived)
                   .Text("selection", selection)
+                  .Raw("uncompared", "[" + FormatList(total.uncompared, ",") + "]")
                   .ToString();
     }
   }
   if (json.empty()) return OperationError(choices.store->location() + " has no readable manifest");
   PrintSpaceTable(table, invocation.out());
+  if (!caveats.empty()) invocation.out() << "\n";
+  for (const std::string& caveat : caveats) invocation.out() << PrintableText(caveat) << "\n";
   invocation.SetAnswer("[" + json + "]");
   return {};
 }

@@ -160,10 +160,14 @@ std::vector<std::string> DescribeDoubts(const backup::SavedBackup& saved,
     warnings.push_back("the backup holds only the points of " + limit);
   }
   std::vector<ShardId> unconfirmed;
+  std::vector<ShardId> uncompared;
   for (const auto& [shard, archives] : saved.archives) {
-    if (selected.contains(shard) && archives.front().proof == backup::Proof::kNone) {
-      unconfirmed.push_back(shard);
-    }
+    if (!selected.contains(shard)) continue;
+    if (archives.front().proof == backup::Proof::kNone) unconfirmed.push_back(shard);
+    if (archives.front().is_uncompared) uncompared.push_back(shard);
+  }
+  if (!uncompared.empty()) {
+    warnings.push_back(manifest.name + " " + backup::DescribeUncompared(uncompared));
   }
   if (!unconfirmed.empty()) {
     warnings.push_back("the backup could not confirm that it read all files of " +

@@ -73,6 +73,7 @@ const std::vector<Route>& Routes() {
        Parameters::kBinaryBody},
       {"POST", "/backups", Right::kAdmin, WhenClosing::k503, kInfo, routes::ReportBackup,
        Parameters::kStrict},
+      {"GET", "/fit-shards", Right::kAdmin, WhenClosing::k503, kDebug, routes::ShowFitShards},
       {"POST", "/merges", Right::kAdmin, WhenClosing::k503, kInfo, routes::ReportMerge,
        Parameters::kStrict},
       {"POST", "/merges/claim", Right::kAdmin, WhenClosing::k503, kDebug, routes::ClaimForMerge,

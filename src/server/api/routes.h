@@ -43,6 +43,9 @@ void RestoreBackup(const CallPtr& call);
 // routes_events.cc
 void GetEvents(const CallPtr& call);
 
+// routes_fit_shards.cc
+void ShowFitShards(const CallPtr& call);
+
 // routes_readiness.cc
 void DataReady(const CallPtr& call);
 

@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Runs backups, and reads them with a reader that shares no code with the product."""
+import contextlib
 import dataclasses
 import gzip
 import hashlib
@@ -10,10 +11,11 @@ import os
 import pathlib
 import random
 import tarfile
+from collections.abc import Iterator
 from typing import Any
 
 import scenario
-from scenario import DAY, START
+from scenario import DAY, START, harness, pc
 
 import tsm_files  # In scripts/lib, which `scenario` has put on the path.
 
@@ -75,10 +77,11 @@ class Backup:
         return found
 
 
-def back_up(cluster: scenario.Cluster, *flags: str, name: str = "backups", status: int | None = 0) -> Backup:
+def back_up(cluster: scenario.Cluster, *flags: str, name: str = "backups", status: int | None = 0,
+            bind: str | None = None) -> Backup:
     """With `status` None, the backup may or may not have doubts."""
     directory = os.path.join(cluster.root, name)
-    done = cluster.ctl("backup", "-o", "json", *flags, directory, timeout=240)
+    done = cluster.ctl("backup", "-o", "json", *flags, directory, timeout=240, bind=bind)
     if done.returncode not in ((0, WITH_DOUBTS) if status is None else (status,)):
         raise AssertionError(f"backup exited with {done.returncode}: {done.stdout}{done.stderr}")
     answer = json.loads(done.stdout)
@@ -86,6 +89,36 @@ def back_up(cluster: scenario.Cluster, *flags: str, name: str = "backups", statu
     assert "did not record" not in done.stderr and "not compared" not in done.stderr, done.stderr
     with open(answer["path"], encoding="utf-8") as file:
         return Backup(answer, json.load(file), directory, done.stderr)
+
+
+@contextlib.contextmanager
+def failing_proxy(cluster: scenario.Cluster, part: str, failure: int) -> Iterator[str]:
+    """Yields the address of a proxy for the leader. It responds with `failure` to each path that contains `part`."""
+    leader = cluster.leader()
+
+    class Proxy(harness.Answering):
+        def do_GET(self) -> None:
+            self.forward(None)
+
+        def do_POST(self) -> None:
+            self.forward(self.rfile.read(int(self.headers["Content-Length"])))
+
+        def forward(self, body: bytes | None) -> None:
+            if part in self.path:
+                self.answer(failure)
+                return
+            kind = {"Content-Type": self.headers["Content-Type"]} if body else {}
+            status, headers, reply = pc.request(leader.http, self.command, self.path, body, headers=kind, timeout=60)
+            self.send_response(status)
+            for name, value in headers.items():
+                if "almanac" in name.lower() or "influxdb" in name.lower():
+                    self.send_header(name, value)
+            self.send_header("Content-Length", str(len(reply)))
+            self.end_headers()
+            self.wfile.write(reply)
+
+    with harness.serving(Proxy) as address:
+        yield address
 
 
 def owned_values(cluster: scenario.Cluster, database: str) -> Values:
