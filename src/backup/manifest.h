@@ -121,7 +121,10 @@ struct Manifest {
 /// The shards whose archives are uncompared, in ascending order.
 [[nodiscard]] std::vector<ShardId> UncomparedShards(const Manifest& manifest);
 
-/// What ArchiveEntry::is_uncompared means for `shards`. It follows the name of the backup.
+/// What Manifest::may_miss_loss means. It follows the name of the backup in a message.
+inline constexpr std::string_view kMayMissLossText =
+    "could not ask the leader for lost shards, so any of its shards may lack points";
+/// What ArchiveEntry::is_uncompared means for `shards`. It also follows the name of the backup.
 [[nodiscard]] std::string DescribeUncompared(const std::vector<ShardId>& shards);
 
 /// Begins with a checksum of the rest, so that an edit is noticed. `cluster_id` must be set.

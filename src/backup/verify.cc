@@ -111,6 +111,7 @@ Result<std::vector<VerifiedBackup>> VerifyStore(
     if (!manifest) continue;
     backup.shards = manifest->files.size();
     backup.doubts = manifest->doubts.size();
+    backup.may_miss_loss = manifest->may_miss_loss;
     const Status checked = VerifyArchives(store, options, *manifest, &verdicts, &backup.faults);
     if (!checked) return tl::unexpected(checked.error());
   }

@@ -23,6 +23,7 @@ struct VerifiedBackup {
   std::string manifest;
   std::uint64_t shards = 0;
   std::uint64_t doubts = 0;
+  bool may_miss_loss = false;  ///< As in Manifest.
   /// Each message names a file. After 1,000, a last message gives the number of the others.
   std::vector<std::string> faults;
 };

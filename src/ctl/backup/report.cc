@@ -30,11 +30,13 @@ void AppendElement(const JsonObject& element, std::string* list) {
 /// The backup is whole without its event, so a failure is only a warning.
 void RecordEvent(Invocation& invocation, const std::string& server, const BackupSummary& summary) {
   const backup::Manifest& manifest = summary.manifest;
+  // If the backup may have missed a loss, any shard may lack points, so it is not complete.
+  const std::uint64_t doubts = manifest.may_miss_loss ? summary.shards : manifest.doubts.size();
   const Answer recorded = invocation.Post(server, "/backups",
                                           {{"name", manifest.name},
                                            {"shards", std::to_string(summary.shards)},
                                            {"bytes", std::to_string(summary.bytes)},
-                                           {"doubts", std::to_string(manifest.doubts.size())},
+                                           {"doubts", std::to_string(doubts)},
                                            {"selection", backup::Describe(manifest.selection)}},
                                           204);
   if (!recorded) {
@@ -128,7 +130,8 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
       .Raw("deleted", "[" + FormatList(summary.deleted, ",") + "]")
       .Texts("unseen-queues", manifest.unseen_queues)
       .Raw("unconfirmed", "[" + unconfirmed + "]")
-      .Raw("uncompared", "[" + FormatList(uncompared, ",") + "]");
+      .Raw("uncompared", "[" + FormatList(uncompared, ",") + "]")
+      .Flag("may-miss-loss", manifest.may_miss_loss);
   invocation.SetAnswer(answer.ToString());
   return answer;
 }
@@ -173,6 +176,7 @@ CommandResult VerifyAndReport(Invocation& invocation, backup::Store& store) {
     invocation.out() << backup.manifest << ": " << (backup.faults.empty() ? "intact" : "damaged")
                      << ", " << FormatCount(backup.shards, "archive") << ", "
                      << FormatCount(backup.doubts, "shard") << " in doubt\n";
+    if (backup.may_miss_loss) invocation.out() << "  it " << backup::kMayMissLossText << "\n";
     for (const std::string& fault : backup.faults)
       invocation.out() << "  " << PrintableText(fault) << "\n";
     if (!backup.faults.empty()) first_faults.push_back(backup.faults.front());
@@ -180,6 +184,7 @@ CommandResult VerifyAndReport(Invocation& invocation, backup::Store& store) {
                       .Text("manifest", backup.manifest)
                       .Number("archives", backup.shards)
                       .Number("doubts", backup.doubts)
+                      .Flag("may-miss-loss", backup.may_miss_loss)
                       .Texts("faults", backup.faults),
                   &list);
   }

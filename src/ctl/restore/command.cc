@@ -120,6 +120,9 @@ tl::expected<MergeOptions, CommandError> MergeOptionsOf(const CommandFlags& flag
 
 /// Adds what the table's `Doubts` does not count.
 void AddCaveatsOfBackup(const backup::Manifest& manifest, std::vector<std::string>* caveats) {
+  if (manifest.may_miss_loss) {
+    caveats->push_back(manifest.name + " " + std::string(backup::kMayMissLossText));
+  }
   if (const auto shards = backup::UncomparedShards(manifest); !shards.empty()) {
     caveats->push_back(manifest.name + " " + backup::DescribeUncompared(shards));
   }
@@ -172,6 +175,7 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
                   .Number("doubts", total.doubts + unarchived)
                   .Text("selection", selection)
                   .Raw("uncompared", "[" + FormatList(total.uncompared, ",") + "]")
+                  .Flag("may-miss-loss", manifest->may_miss_loss)
                   .ToString();
     }
   }

@@ -159,6 +159,10 @@ std::vector<std::string> DescribeDoubts(const backup::SavedBackup& saved,
   if (const std::string limit = backup::Describe(manifest.selection); !limit.empty()) {
     warnings.push_back("the backup holds only the points of " + limit);
   }
+  if (manifest.may_miss_loss) {
+    warnings.push_back(manifest.name + " " + std::string(backup::kMayMissLossText) +
+                       "; restore -list shows the earlier backups");
+  }
   std::vector<ShardId> unconfirmed;
   std::vector<ShardId> uncompared;
   for (const auto& [shard, archives] : saved.archives) {
