@@ -86,9 +86,10 @@ class PlayedDataNodes final : public datanode::DataNodeRpc,
     if (options.mode != copies::Mode::kCompare) destination.insert(lacking.begin(), lacking.end());
     return {.outcome = copies::Outcome::kDone, .missing = lacking.size()};
   }
-  Status Probe(const std::string&, const copies::ShardIdentity&, std::stop_token) override {
+  Status BeginProbe(const std::string&, const copies::ShardIdentity&, std::stop_token) override {
     return {};
   }
+  Status EndProbe(const std::string&, ShardId, const datanode::HeldShard*) override { return {}; }
   copies::UploadReport Upload(const copies::Pair& pair, const copies::UploadOptions&,
                               copies::Progress&, std::stop_token) override {
     disks[pair.destination][pair.shard.id] =

@@ -472,14 +472,24 @@ server::copies::IndexReport ShardWorld::CheckIndex(const std::string& node,
   return {kDone, "", 0, std::exchange(copy.unindexed, 0)};
 }
 
-Status ShardWorld::Probe(const std::string& node, const server::copies::ShardIdentity& shard,
-                         std::stop_token stop) {
+Status ShardWorld::BeginProbe(const std::string& node, const server::copies::ShardIdentity& shard,
+                              std::stop_token stop) {
   SimDataNode* target = Reach(node, stop);
   if (target == nullptr) return NodeIsDown();
   if (target->unopened.contains(shard.id)) return Fail(ErrorCode::kInvalid, "failed to open");
   if (!target->copies.try_emplace(shard.id).second) return Fail(ErrorCode::kExists, "has a copy");
   if (on_probed) on_probed();
-  return Reach(node, stop) != nullptr ? Status() : NodeIsDown();
+  return target->is_up ? Status() : NodeIsDown();
+}
+
+Status ShardWorld::EndProbe(const std::string& node, ShardId, const datanode::HeldShard* listed) {
+  if (listed == nullptr || listed->size_bytes > datanode::kBytesWithoutAPointMax)
+    return Fail(ErrorCode::kRejected, "has no empty copy");
+  return Reach(node, {}) != nullptr ? Status() : NodeIsDown();
+}
+
+std::unique_ptr<datanode::Connection> ShardWorld::Connect(const std::string& address) {
+  return LinkTo(node(NodeAt(address)));
 }
 
 Status ShardWorld::Remove(const std::string& node, ShardId shard, std::stop_token stop) {

@@ -123,6 +123,7 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
                                 const std::stop_token& stop) override;
   Result<datanode::HeldShards> List(const std::string& node, Duration patience,
                                     const std::stop_token& stop) override;
+  std::unique_ptr<datanode::Connection> Connect(const std::string& address) override;
   server::copies::MergeReport Merge(const server::copies::Pair& pair,
                                     const server::copies::MergeOptions& options,
                                     server::copies::Progress& progress,
@@ -138,8 +139,10 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
                                          server::copies::IndexMode mode,
                                          server::copies::Progress& progress,
                                          std::stop_token stop) override;
-  Status Probe(const std::string& node, const server::copies::ShardIdentity& shard,
-               std::stop_token stop) override;
+  Status BeginProbe(const std::string& node, const server::copies::ShardIdentity& shard,
+                    std::stop_token stop) override;
+  Status EndProbe(const std::string& node, ShardId shard,
+                  const datanode::HeldShard* listed) override;
   Status Remove(const std::string& node, ShardId shard, std::stop_token stop) override;
 
  private:

@@ -71,4 +71,18 @@ datanode::NodeStatistics StatisticsOf(const SimDataNode& data_node, const Clock&
   return statistics;
 }
 
+std::unique_ptr<datanode::Connection> LinkTo(const SimDataNode& data_node) {
+  struct Link final : datanode::Connection {
+    explicit Link(const SimDataNode& to) : node(to), returned_at(to.returned_at) {}
+    Status Write(std::string_view /*bytes*/, Duration /*patience*/) override { return {}; }
+    Result<std::size_t> ReadSome(std::span<char> /*into*/, Duration /*patience*/) override {
+      if (!node.is_up || node.returned_at != returned_at) return 0;
+      return Fail(ErrorCode::kTimeout, "idle");
+    }
+    const SimDataNode& node;
+    const std::optional<Instant> returned_at;
+  };
+  return data_node.is_up ? std::make_unique<Link>(data_node) : nullptr;
+}
+
 }  // namespace almanac::testing::sim

@@ -63,5 +63,7 @@ struct SimDataNode {
 [[nodiscard]] datanode::HeldShards HeldBy(NodeId id, const SimDataNode& data_node);
 [[nodiscard]] datanode::NodeStatistics StatisticsOf(const SimDataNode& data_node,
                                                     const Clock& clock);
+/// An idle connection that closes at the node's next crash. Null while the node is down.
+[[nodiscard]] std::unique_ptr<datanode::Connection> LinkTo(const SimDataNode& data_node);
 
 }  // namespace almanac::testing::sim

@@ -38,8 +38,10 @@ class FileCopies final : public ShardCopies {
   [[nodiscard]] IndexReport CheckIndex(const std::string& node, const ShardIdentity& shard,
                                        IndexMode mode, Progress& progress,
                                        std::stop_token stop) override;
-  [[nodiscard]] Status Probe(const std::string& node, const ShardIdentity& shard,
-                             std::stop_token stop) override;
+  [[nodiscard]] Status BeginProbe(const std::string& node, const ShardIdentity& shard,
+                                  std::stop_token stop) override;
+  [[nodiscard]] Status EndProbe(const std::string& node, ShardId shard,
+                                const datanode::HeldShard* listed) override;
   [[nodiscard]] Status Remove(const std::string& node, ShardId shard,
                               std::stop_token stop) override;
 

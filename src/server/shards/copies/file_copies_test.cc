@@ -39,7 +39,12 @@ TEST_F(FileCopiesTest, ASmallMoveNeedsTwoListingsAndNoStatistics) {
 
 TEST_F(FileCopiesTest, AnUploadFillsTheCopyOfTheProbe) {
   Fill(s_, Integers("m#!~#v", 0, 5));
-  EXPECT_TRUE(copies_->Probe("d", shard_, {}));
+  EXPECT_TRUE(copies_->BeginProbe("d", shard_, {}));
+  datanode::HeldShard listed = observer_->List("d", datanode::kNow, {})->value->at(shard_.id);
+  EXPECT_TRUE(copies_->EndProbe("d", shard_.id, &listed));
+  EXPECT_FALSE(copies_->EndProbe("d", shard_.id, nullptr));
+  listed.size_bytes = datanode::kBytesWithoutAPointMax + 1;
+  EXPECT_FALSE(copies_->EndProbe("d", shard_.id, &listed));
   ASSERT_EQ(Upload().outcome, Outcome::kDone);
   EXPECT_EQ(d_.copy->Values(), s_.copy->Values());
   EXPECT_EQ(d_.creations[shard_.id.value()], 1);
@@ -47,9 +52,10 @@ TEST_F(FileCopiesTest, AnUploadFillsTheCopyOfTheProbe) {
 
 TEST_F(FileCopiesTest, AProbeRefusesACopyThatHasOpenedWithoutItsFiles) {
   Fill(d_, Integers("m#!~#v", 0, 5)).OpenWithoutFiles();
-  EXPECT_FALSE(copies_->Probe("d", shard_, {}));
+  EXPECT_FALSE(copies_->BeginProbe("d", shard_, {}));
   d_.is_full = true;
-  EXPECT_FALSE(copies_->Probe("d", shard_, {}));
+  const datanode::HeldShard empty;
+  EXPECT_FALSE(copies_->BeginProbe("d", shard_, {}) && copies_->EndProbe("d", shard_.id, &empty));
   EXPECT_NE(d_.copy, nullptr);
 }
 

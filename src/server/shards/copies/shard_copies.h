@@ -221,7 +221,7 @@ class ShardCopies {
                                           Progress& progress, std::stop_token stop) = 0;
 
   /// Relays the source's files to the destination, which must have no copy, or the empty one of
-  /// Probe(). Unless the outcome is kDone or kHung, the caller removes a copy that it has touched.
+  /// a probe. Unless the outcome is kDone or kHung, the caller removes a copy that it has touched.
   /// The caller runs one upload or removal at a time on a node.
   [[nodiscard]] virtual UploadReport Upload(const Pair& pair, const UploadOptions& options,
                                             Progress& progress, std::stop_token stop) = 0;
@@ -239,14 +239,18 @@ class ShardCopies {
                                                IndexMode mode, Progress& progress,
                                                std::stop_token stop) = 0;
 
-  /// Proves that the node has no copy, not even one that it does not list. To do so, it creates the
-  /// shard, which opens any files on the disk, and leaves the empty copy for Upload().
+  /// A *probe* proves that the node has no copy, not even one that it does not list. This first
+  /// half creates the shard, which opens any files on the disk.
   /// - kInvalid: the node has a copy that failed to open.
   /// - kExists: it has an open copy, which this call has not changed.
   /// - kPrecondition: its disk is full.
   /// After any error but the first two, the node may list a copy that this call has opened.
-  [[nodiscard]] virtual Status Probe(const std::string& node, const ShardIdentity& shard,
-                                     std::stop_token stop) = 0;
+  [[nodiscard]] virtual Status BeginProbe(const std::string& node, const ShardIdentity& shard,
+                                          std::stop_token stop) = 0;
+  /// Succeeds if that copy is empty, and leaves it for Upload(). `listed` is its entry, or null, in
+  /// a listing that the same process was asked for after BeginProbe() had returned.
+  [[nodiscard]] virtual Status EndProbe(const std::string& node, ShardId shard,
+                                        const datanode::HeldShard* listed) = 0;
 
   /// Deletes the copy. Succeeds if the node has none.
   [[nodiscard]] virtual Status Remove(const std::string& node, ShardId shard,

@@ -141,15 +141,16 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
   const TaskGates gates(cluster, job, window, FindDelayedDeletions(cluster, job), now);
   std::map<ShardId, const model::ShardTask*> firsts;
   std::map<NodeId, unsigned> filling;
+  std::set<NodeId> lenders;
   for (const PlacedTask& placed : window.tasks) {
     const model::ShardTask& task = *placed.task;
     const TaskInCluster at{cluster, job, placed.position};
     const model::ShardTask& first = *firsts.try_emplace(task.shard, &task).first->second;
     const bool fills = task.destination != NodeId() && task.step <= model::TaskStep::kCopy;
     auto found = active_tasks_.find({job.id, placed.position});
+    const bool has_slot = slots < config_.concurrent_shards &&
+                          (!fills || filling[task.destination] < kFillingTasksMax);
     if (found == active_tasks_.end() && task.step == model::TaskStep::kQueued) {
-      const bool has_slot = slots < config_.concurrent_shards &&
-                            (!fills || filling[task.destination] < kFillingTasksMax);
       if (job.state != model::JobState::kRunning || !has_slot || is_postponed(task) ||
           (&first != &task && !RunSideBySide(first, task))) {
         continue;
@@ -162,6 +163,19 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
     ActiveTask& active = *found->second;
     const bool is_due = IsDue(at, active);
     if (!active.is_working) PassGate(at, gates, active);
+    if (active.has_lent_slot) {
+      // The tasks of one destination get their slots back in their order.
+      const bool is_next = !lenders.contains(task.destination) && has_slot;
+      const bool needs_slot = !active.is_working && active.step == model::TaskStep::kCopy;
+      if (needs_slot && (is_next || task.result != model::TaskResult::kNone)) {
+        active.has_lent_slot = false;
+        ++slots;
+      } else {
+        lenders.insert(task.destination);
+        if (needs_slot && !IsPaused(at)) active.activity = "waiting for other shards to be copied";
+        if (needs_slot) continue;
+      }
+    }
     if (fills && active.holds_slot()) ++filling[task.destination];
     if (!is_due || active.is_gated) continue;
     using enum DueTask::Rank;

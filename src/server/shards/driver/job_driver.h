@@ -82,8 +82,10 @@ class JobDriver {
     Instant resumes_at;  ///< The earliest time to continue a task that another leader began.
     Instant due_at;
     bool is_working = false;
-    bool is_waiting = false;      ///< For a grace or a retry. It then holds no slot.
-    bool is_gated = false;        ///< It waits for other tasks, and holds no slot either.
+    bool is_waiting = false;  ///< For a grace or a retry. It then holds no slot.
+    bool is_gated = false;    ///< It waits for other tasks, and holds no slot either.
+    /// Its probe has waited, so that more tasks could begin theirs. It needs a slot again to copy.
+    bool has_lent_slot = false;
     bool is_blocked = false;      ///< Has failed repeatedly, and not queued or transferred since.
     bool is_interrupted = false;  ///< `circumstances` changed, so the step must start again.
     /// One bit for each fact whose change interrupts the task: whether it has a result, and whether
@@ -103,7 +105,7 @@ class JobDriver {
     model::TaskStep metered_step = model::TaskStep::kQueued;
 
     /// Whether the task counts towards its job's limit, ShardsConfig::concurrent_shards.
-    [[nodiscard]] bool holds_slot() const { return !is_waiting && !is_gated; }
+    [[nodiscard]] bool holds_slot() const { return !is_waiting && !is_gated && !has_lent_slot; }
     /// A retry that transfers data may last for hours, and does not count as blocked.
     [[nodiscard]] bool IsBlocked() const {
       return is_blocked && progress.bytes_read == 0 && progress.bytes_uploaded == 0;

@@ -24,6 +24,9 @@ constexpr std::chrono::milliseconds kSleptPauseMax{50};
 constexpr std::chrono::seconds kRecheckPauseMax{1};
 /// Longer than the age of any listing that a task reuses.
 constexpr std::chrono::minutes kIdleMemory{1};
+/// Probes list a node once this many wait, or none has begun for this long.
+constexpr unsigned kProbesPerListing = 20;
+constexpr std::chrono::seconds kProbeLull{1};
 
 ShardObservation Probed(ProbeCode code, std::string reason) {
   return {.code = code, .reason = std::move(reason)};
@@ -267,6 +270,22 @@ ShardObservation NodeProbes::List(const model::Node& node, ShardId shard, Instan
     return Probed(ProbeCode::kFailed, subject + held->second.error);
   }
   return {.node_bytes = notes.bytes, .copy_bytes = held->second.size_bytes};
+}
+
+void NodeProbes::CountWaitingProbe(NodeId node) {
+  const std::lock_guard lock(mutex_);
+  ++notes_[node].waiting_probes;
+  notes_[node].last_probe_at = env_.clock.Now();
+}
+
+Duration NodeProbes::PauseBeforeProbeListing(const model::Node& node, Instant since) {
+  if (env_.nodes.Knows(ProbedReport::kListing, node.tcp_address, since)) return {};
+  const std::lock_guard lock(mutex_);
+  NodeNotes& notes = notes_[node.id];
+  const Duration pause = notes.last_probe_at + kProbeLull - env_.clock.Now();
+  if (notes.waiting_probes < kProbesPerListing && pause > Duration::zero()) return pause;
+  notes.waiting_probes = 0;
+  return {};
 }
 
 bool NodeProbes::AwaitsUpload(NodeId node, bool has_failed) {

@@ -50,6 +50,8 @@ struct Freshness {
   Instant landed_by{};
   /// The tasks ask a node for its queues at most this often, so that they share the response.
   Duration queues_spacing{};
+  /// Between the two halves of a probe: the process that has created the copy, before `since`.
+  std::optional<datanode::Incarnation> probed_process{};
 };
 
 /// Thread-safe. Once a node has failed to respond, every call that needs it fails at once, until
@@ -64,6 +66,11 @@ class NodeProbes {
                                          Freshness& freshness, const std::stop_token& stop);
   [[nodiscard]] ShardObservation List(const model::Node& node, ShardId shard, Instant since,
                                       const std::stop_token& stop);
+  /// Counts a probe that has created its copy, and now waits for a listing.
+  void CountWaitingProbe(NodeId node);
+  /// Returns how long such a probe must wait for a listing that is newer than `since`. Zero means
+  /// that it may ask now, because enough probes wait, or no more are coming.
+  [[nodiscard]] Duration PauseBeforeProbeListing(const model::Node& node, Instant since);
   /// A node shows no statistics during an upload, so a Handoff() that needs them waits for its end.
   /// EndUpload() then reads them, before the next upload to the node can begin.
   void BeginUpload(NodeId node);
@@ -94,6 +101,8 @@ class NodeProbes {
     std::set<Instant> idle_at;           ///< For IdleFrom().
     Instant listed_at = Instant::min();  ///< Of the listing that `bytes` starts from.
     std::uint64_t bytes = 0;             ///< With the uploads since.
+    unsigned waiting_probes = 0;
+    Instant last_probe_at{};
     bool is_receiving = false;
     bool is_upload_awaited = false;
   };

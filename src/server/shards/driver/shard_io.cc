@@ -140,7 +140,7 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
     } else if (kind == OperationKind::kRank) {
       if (env_.census) seen.best = BestDonor(at.cluster, *env_.census(), at.task().shard, node->id);
     } else {
-      seen = UseCopies(request, freshness.landed_by);
+      seen = UseCopies(request, freshness);
       // The probe's empty copy counts as unlisted, so it needs no new listing.
       if (kind != OperationKind::kProbe) freshness.since = env_.clock.Now();
     }
@@ -179,7 +179,7 @@ ShardObservation ShardIo::IdentifyOwners(const Request& request) {
   return {};
 }
 
-ShardObservation ShardIo::UseCopies(const Request& request, Instant landed_by) {
+ShardObservation ShardIo::UseCopies(const Request& request, Freshness& freshness) {
   if (std::string why = WhyOtherDisk(request); !why.empty()) {
     return DownNode(request, true).value_or(Observed(OperationCode::kFailed, std::move(why)));
   }
@@ -187,9 +187,9 @@ ShardObservation ShardIo::UseCopies(const Request& request, Instant landed_by) {
     case OperationKind::kUpload:
       return Upload(request);
     case OperationKind::kMerge:
-      return Merge(request, landed_by);
+      return Merge(request, freshness.landed_by);
     case OperationKind::kProbe:
-      return Probe(request);
+      return Probe(request, freshness);
     case OperationKind::kConfirm:
       return probes_.FindDown(request.node, request.stop).value_or(ShardObservation());
     case OperationKind::kIndex:
@@ -371,21 +371,6 @@ ShardObservation ShardIo::Merge(const Request& request, Instant landed_by) {
   }
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   seen.merge = std::move(report);
-  return seen;
-}
-
-ShardObservation ShardIo::Probe(const Request& request) {
-  if (auto down = DownNode(request, false)) return *down;
-  if (auto fenced = Fence(request.at); fenced.code != OperationCode::kOk) return fenced;
-  const Status absent =
-      env_.copies.Probe(request.node.tcp_address, IdentityOfTask(request.at), request.stop);
-  if (absent) return {.may_have_opened_copy = true};
-  const Error& error = absent.error();
-  if (error.code == ErrorCode::kInvalid) return Observed(OperationCode::kRefused, error.message);
-  if (error.code == ErrorCode::kPrecondition) MarkFull(request.node.id, error.message);
-  ShardObservation seen =
-      DownNode(request, true).value_or(Observed(OperationCode::kFailed, error.message));
-  seen.may_have_opened_copy = error.code != ErrorCode::kExists;
   return seen;
 }
 

@@ -55,7 +55,9 @@ class ShardIo {
   [[nodiscard]] ShardObservation Window(const Request& request) const;
   [[nodiscard]] ShardObservation Upload(const Request& request);
   [[nodiscard]] ShardObservation Merge(const Request& request, Instant landed_by);
-  [[nodiscard]] ShardObservation Probe(const Request& request);
+  [[nodiscard]] ShardObservation Probe(const Request& request, Freshness& freshness);
+  /// The second half of a probe. It gives kNotYet if the task is interrupted.
+  [[nodiscard]] ShardObservation EndProbe(const Request& request, const Freshness& freshness);
   [[nodiscard]] ShardObservation Remove(const Request& request);
   [[nodiscard]] ShardObservation CheckIndex(const Request& request);
   /// Fails only with kFailed or kNodeDown. The reason then ends with what the operator can do.
@@ -63,7 +65,7 @@ class ShardIo {
   /// The reason if the index may still lack series; otherwise empty.
   [[nodiscard]] std::string RepairIndex(const Request& request, const copies::ShardIdentity& shard);
   /// One of the operations that read or change a copy.
-  [[nodiscard]] ShardObservation UseCopies(const Request& request, Instant landed_by);
+  [[nodiscard]] ShardObservation UseCopies(const Request& request, Freshness& freshness);
   /// Why the request's nodes may not be on the disks that the task has read; empty if they are.
   [[nodiscard]] std::string WhyOtherDisk(const Request& request) const;
   /// Performs kIdentify.

@@ -106,7 +106,8 @@ void JobDriver::Work(const TaskKey& key, ActiveTask& active, const std::stop_tok
       const bool was_inherited = active.memory.is_inherited;
       BeginStep(at, active);
       // The next tick decides whether the task continues.
-      if (IsAtGate(at.task()) || was_inherited) break;
+      const std::lock_guard lock(mutex_);
+      if (IsAtGate(at.task()) || was_inherited || active.has_lent_slot) break;
     }
     if (active.step == model::TaskStep::kFinished || IsPaused(at)) break;
     wait = Act(at, active, stop);
@@ -144,6 +145,8 @@ void JobDriver::BeginStep(const TaskInCluster& at, ActiveTask& active) {
   }
   active.is_gated = IsAtGate(at.task());
   active.is_waiting = false;
+  active.has_lent_slot =
+      active.has_lent_slot && active.step == model::TaskStep::kCopy && !active.is_gated;
   active.timed_wait_ends = Instant();
   active.is_blocked = false;
   // The admission of a busy shard is its last round, which no other task may delay.
@@ -158,6 +161,7 @@ std::optional<Duration> JobDriver::Act(const TaskInCluster& at, ActiveTask& acti
     active.freshness.since = active.freshness.landed_by = env_.clock.Now();
     active.progress.memory = nullptr;
   }
+  if (active.memory.half_probed == NodeId()) active.freshness.probed_process.reset();
   TaskAction action = NextAction(at, active.memory, config_.move_grace, config_.capacity_percent);
   if (const auto* operation = std::get_if<ShardOperation>(&action)) {
     if (IsLook(active.step, *operation)) {
@@ -227,6 +231,8 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, ActiveTask& 
   lock.lock();
   active.is_blocked = active.IsBlocked();  // Before the progress is reset.
   MeterOperation(at, active);
+  active.has_lent_slot =
+      memory.half_probed != NodeId() || (active.has_lent_slot && memory.probed != NodeId());
   if (is_round) MeterRound(active, memory.seen.back(), CountWrittenValues() - written_before);
   if (operation.kind == ShardOperation::Kind::kWindow) {
     active.timed_wait = TimedWait::Cause::kGroupStart;

@@ -24,7 +24,7 @@ bool StepMemory::ForgetIfDiskChanged(const TaskInCluster& at) {
   const model::NodeDisk* destination = model::DisksOf(at.cluster).Find(at.task().destination);
   if (destination != nullptr && destination->changed_in > read_as_of) {
     has_sent_files = false;
-    probed = NodeId();
+    probed = half_probed = NodeId();
   }
   donor = fuller = NodeId();
   return true;

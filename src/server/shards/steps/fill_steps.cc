@@ -105,6 +105,10 @@ void StepReplay::BeginCopyIfAbsent() {
 }
 
 bool StepReplay::DropProbeCopy(Codes accepted) {
+  if (memory_.half_probed != NodeId() &&
+      Ask({Kind::kProbe, memory_.half_probed}, accepted) == nullptr) {
+    return false;
+  }
   return memory_.probed == NodeId() ||
          Ask({.kind = Kind::kRemove, .node = memory_.probed, .is_own_copy = true}, accepted) !=
              nullptr;

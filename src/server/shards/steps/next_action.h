@@ -183,6 +183,8 @@ struct StepMemory {
   /// The node on which the probe has left an empty copy that no upload has touched. While that copy
   /// stays empty, Add() records it as unlisted. Lasts into kCopy and kDiscard.
   NodeId probed{};
+  /// At kClear: the same for a probe that has created its copy, and waits for a listing.
+  NodeId half_probed{};
   /// An upload has reached the destination, so its copy is this task's. Until then, it may have
   /// files that were put there after the probe. Lasts into kDiscard.
   bool has_sent_files = false;

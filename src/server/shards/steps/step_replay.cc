@@ -55,13 +55,17 @@ void StepMemory::Add(ShardObservation observation) {
   written += last.merge.written;
   if (last.merge.has_created) created.insert(operation.target);
   may_have_opened_copy = may_have_opened_copy || last.may_have_opened_copy;
-  if (operation.kind == Kind::kProbe && last.code == kOk) probed = operation.node;
+  if (operation.kind == Kind::kProbe) {
+    if (last.code == kOk) probed = operation.node;
+    half_probed = last.code == kNotYet ? operation.node : NodeId();
+  }
   if (last.has_touched_target) probed = NodeId();
-  if (operation.kind == Kind::kList && operation.node == probed && last.code == kOk) {
+  if (operation.kind == Kind::kList && last.code == kOk &&
+      (operation.node == probed || operation.node == half_probed)) {
     if (last.copy_bytes <= datanode::kBytesWithoutAPointMax) {
       last.code = kUnlisted;
     } else {
-      probed = NodeId();
+      probed = half_probed = NodeId();
     }
   }
   if (last.code == kNeedsUpload) fuller = operation.node;

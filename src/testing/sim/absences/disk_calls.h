@@ -91,7 +91,12 @@ class Comparisons final : public server::copies::ShardCopies {
                            std::stop_token) override {
     return NotModelled();
   }
-  Status Probe(const std::string&, const Shard&, std::stop_token) override { return NotModelled(); }
+  Status BeginProbe(const std::string&, const Shard&, std::stop_token) override {
+    return NotModelled();
+  }
+  Status EndProbe(const std::string&, ShardId, const datanode::HeldShard*) override {
+    return NotModelled();
+  }
   Status Remove(const std::string&, ShardId, std::stop_token) override { return NotModelled(); }
 
  private:
