@@ -83,13 +83,20 @@ Status MergeWriter::Add(const std::string& policy, const SelectedValues& values)
     const bool is_full =
         target->batch_points == kMergeBatchPointsMax || target->batch_bytes >= batch_bytes_max;
     if (!is_full && buffered_bytes_ < kMergeBufferBytesMax) continue;
-    if (Status sent = is_full ? SendBatch(*target) : Flush(); !sent) return sent;
+    if (Status sent = is_full ? SendBatch(*target) : SendBatches(); !sent) return sent;
     part = nullptr;
   }
   return {};
 }
 
 Status MergeWriter::Flush() {
+  Status sent = SendBatches();
+  // The next shard of the backup may take long to return to a target.
+  for (auto& [id, target] : targets_) target.may_be_idle = true;
+  return sent;
+}
+
+Status MergeWriter::SendBatches() {
   for (auto& [id, target] : targets_) {
     if (Status sent = SendBatch(target); !sent) return sent;
   }
@@ -140,7 +147,8 @@ Result<MergeWriter::Target*> MergeWriter::OpenTargetShard(const std::string& pol
 
 Status MergeWriter::SendBatch(Target& target) {
   if (target.batch_points == 0) return {};
-  if (Status waited = throttle_.Take(target.batch_bytes, client_.stop()); !waited) return waited;
+  const std::size_t bytes = target.batch_bytes * (target.may_be_idle ? 2 : 1);
+  if (Status waited = throttle_.Take(bytes, client_.stop()); !waited) return waited;
   const auto responses = datanode::AskEach(
       target.addresses, [&](const std::string& owner) { return SendBatchToOwner(owner, target); });
   // A value counts as rejected unless every owner has stored it.
@@ -158,6 +166,7 @@ Status MergeWriter::SendBatch(Target& target) {
                      dropped->cause == RejectionCause::kFieldType ? name : ""},
                     dropped->values, dropped->reason);
     written_ += part.points.size() - dropped->values;
+    if (dropped->values < part.points.size()) target.may_be_idle = false;
     ++dropped;
   }
   target.batch.clear();
@@ -173,7 +182,8 @@ Result<std::vector<MergeWriter::DroppedValues>> MergeWriter::SendBatchToOwner(
   for (const auto& [field, part] : target.batch) {
     points.insert(points.end(), part.points.begin(), part.points.end());
   }
-  const Status written = WriteWithRetries(owner, target.path.id, points);
+  Status written = WriteWithRetries(owner, target.path.id, points);
+  if (written && target.may_be_idle) written = WriteWithRetries(owner, target.path.id, points);
   std::vector<DroppedValues> dropped;
   if (written) return dropped;
   if (!IsPartlyStored(written)) return tl::unexpected(written.error());

@@ -78,6 +78,9 @@ class MergeWriter {
     std::map<Field, FieldPoints> batch{};
     std::size_t batch_points = 0;
     std::size_t batch_bytes = 0;
+    /// No value was stored since the last Flush(), so a copy may be idle. Its node can then
+    /// acknowledge a write and drop it (docs/data_nodes.md), so the batch is sent twice.
+    bool may_be_idle = true;
   };
   /// The points of one field that an owner did not store.
   struct DroppedValues {
@@ -92,6 +95,7 @@ class MergeWriter {
   [[nodiscard]] Result<Target*> OpenTargetShard(const std::string& policy,
                                                 const model::ShardGroup& group,
                                                 const model::Shard& shard);
+  [[nodiscard]] Status SendBatches();
   [[nodiscard]] Status SendBatch(Target& target);
   /// Returns one entry for each field of the batch, or none if the owner has stored everything.
   [[nodiscard]] Result<std::vector<DroppedValues>> SendBatchToOwner(const std::string& owner,

@@ -11,6 +11,7 @@ import ssl
 import subprocess
 import time
 import unittest
+from pathlib import Path
 from typing import Any
 from unittest import mock
 
@@ -387,6 +388,24 @@ class Obstacles(MergeCase):
                     cluster.must(*merge(directory, "-newdb", "copy"))   # It detects the nodes' TLS.
                     self.assertRegex(cluster.must("events"), "root.*restore.merge-finish|restore.merge-finish.*root")
             pc.wait_for("the node counts the points", lambda: node.count("copy") == 8)
+
+
+class IdleCopies(MergeCase):
+    def test_a_replica_that_drops_its_first_write_gets_every_value(self) -> None:
+        with scenario.Cluster(size=1).form() as cluster:
+            nodes = cluster.join_data(2, kit.index_settings("inmem"))
+            cluster.create_database("db", 2)
+            nodes[0].write("db", [f"m v={n}i {START + n}" for n in range(1010)] + [f"kept v=1i {START}"],
+                           consistency="all")
+            saved, directory = kit.values_of(cluster, "db"), kit.back_up(cluster)
+            nodes[0].query("DROP MEASUREMENT m", "db")
+            mark = Path(nodes[1].data_dir, "db/rp/1/drops-write")
+            mark.touch()
+            self.assertIn("Merged 1010 values", cluster.must(*merge(directory, "-measurement", "m")))
+            if scenario.REAL and mark.exists():
+                self.skipTest("only a patched node drops a write on request")
+            self.assertFalse(mark.exists())
+            self.assertEqual(kit.values_of(cluster, "db"), saved)
 
 
 class EnterpriseScripts(MergeCase):

@@ -40,10 +40,11 @@ std::string ShardStatisticLines(const ShardStore& store) {
                                    {"id", key},
                                    {"indexType", shard.index().is_persistent() ? "tsi1" : "inmem"},
                                    {"retentionPolicy", place.policy}};
+    const std::uint64_t in_flight = shard.writes_in_flight();
     lines += StatisticLine("shard", key, tags,
-                           {{"writeReq", shard.writes() + shard.log_errors()},
+                           {{"writeReq", shard.writes() + shard.log_errors() + in_flight},
                             {"writeReqOk", shard.writes()},
-                            {"fieldsCreate", shard.fields_created()},
+                            {"fieldsCreate", shard.fields_created() + in_flight},
                             {"seriesCreate", shard.index().series().size()},
                             {"writeReqErr", shard.log_errors()},
                             {"writePointsOk", shard.points_written()}});

@@ -52,6 +52,7 @@ StoredShard::StoredShard(ShardPlace place, const DataNodeSettings& settings, Fil
       full_mark_(JoinPath(settings.data_directory, "full")),
       slow_mark_(JoinPath(settings.data_directory, "slow")),
       cut_mark_(JoinPath(settings.data_directory, "cut-streams")),
+      in_flight_mark_(JoinPath(settings.data_directory, "writes-in-flight")),
       files_(files),
       clock_(clock),
       index_(files, directory_, settings.has_persistent_index),
@@ -111,7 +112,11 @@ Status StoredShard::Write(const std::vector<Point>& points) {
     if (!indexed) outcome = indexed;
   }
   fields_created_ += index_.field_count() - fields_before;
-  Overlay(accepted, &cache_);
+  // As on a real node, the log keeps a dropped write until the next flush.
+  const std::string drop_mark = JoinPath(directory_, "drops-write");
+  const bool is_dropped = cache_.empty() && !accepted.empty() && IsFile(files_, drop_mark) &&
+                          files_.RemoveFile(drop_mark);
+  if (!is_dropped) Overlay(accepted, &cache_);
   is_log_broken_ = is_log_broken_ || !CheckSpace();
   if (is_log_broken_) {
     ++log_errors_;
@@ -322,6 +327,10 @@ std::uint64_t StoredShard::Size() const {
   std::uint64_t size = log_bytes_ + doubled_log_bytes_;
   for (const auto& [name, file] : flushed_) size += file.size;
   return size;
+}
+
+std::uint64_t StoredShard::writes_in_flight() const {
+  return ParseUnsigned(ContentOf(files_, in_flight_mark_)).value_or(0);
 }
 
 std::uint64_t StoredShard::file_count() const {

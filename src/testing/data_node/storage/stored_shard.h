@@ -42,7 +42,11 @@ struct PointDeletion {
 };
 
 /// The disk counts as full while the data directory has a file named `full`. While it has a file
-/// `cut-streams` with a number, every tar ends validly after that many TSM files.
+/// `cut-streams` with a number, every tar ends validly after that many TSM files. While it has a
+/// file `writes-in-flight` with a number, that many writes with new fields have yet to reach the
+/// cache. A file `drops-write` in the shard's directory makes it drop the next write into an
+/// empty cache.
+///
 /// Thread-compatible.
 class StoredShard {
  public:
@@ -92,6 +96,7 @@ class StoredShard {
   /// A real node counts the log that it has found twice, until its next flush.
   [[nodiscard]] std::uint64_t doubled_log_bytes() const { return doubled_log_bytes_; }
   [[nodiscard]] std::uint64_t fields_created() const { return fields_created_; }
+  [[nodiscard]] std::uint64_t writes_in_flight() const;
   [[nodiscard]] std::uint64_t log_errors() const { return log_errors_; }
   [[nodiscard]] std::uint64_t points_written() const { return points_written_; }
   /// The log stands in for the cache's size.
@@ -126,6 +131,7 @@ class StoredShard {
   const std::string full_mark_;
   const std::string slow_mark_;
   const std::string cut_mark_;
+  const std::string in_flight_mark_;
   FileSystem& files_;
   const Clock& clock_;
   ShardIndex index_;
