@@ -26,9 +26,14 @@ struct FileHistory {
 }
 
 /// Whether the node found entries in the copy's write-ahead log when it opened or created the copy.
-[[nodiscard]] inline bool HasReplayedLog(const ShardCounters& counters) {
-  return counters.cache_writes > counters.requests;
-}
+/// False can also mean that writes in flight hide them.
+[[nodiscard]] bool HasReplayedLog(const ShardCounters& counters);
+
+/// False only if the counters rule that out. It holds for a copy that was not reopened.
+[[nodiscard]] bool MayHaveReplayedLog(const ShardCounters& counters);
+
+/// Whether only a later reading can tell if a copy without files has replayed a log.
+[[nodiscard]] bool IsReplayUnclear(const ShardCounters& counters);
 
 /// Whether the copy's write-ahead log has points that never entered the cache.
 [[nodiscard]] bool HasUnloadedLog(const ShardCounters& counters);

@@ -91,6 +91,8 @@ struct ShardCounters {
   std::uint64_t log_bytes = 0;
   std::string database{};
   std::string policy{};
+  /// Part of `log_bytes`: the log that it found when it opened, or the last segment that it closed.
+  std::uint64_t old_log_bytes = 0;
 };
 
 /// The counters start when the node starts, or leaves a cluster.

@@ -67,7 +67,8 @@ void ReadShardCounters(std::string_view name, const Statistic& entry, ShardCount
   } else if (name == "tsm1_wal") {
     shard.log_errors = entry.Value("writeErr");
     shard.log_writes = entry.Value("writeOk");
-    shard.log_bytes = entry.Value("oldSegmentsDiskBytes") + entry.Value("currentSegmentDiskBytes");
+    shard.old_log_bytes = entry.Value("oldSegmentsDiskBytes");
+    shard.log_bytes = shard.old_log_bytes + entry.Value("currentSegmentDiskBytes");
   } else if (name == "tsm1_filestore") {
     shard.file_bytes = entry.Value("diskBytes");
     shard.files = entry.Value("numFiles");

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "datanode/copy_signs.h"
 
 namespace almanac::server {
 namespace {
@@ -71,7 +72,9 @@ std::uint64_t ActivityWatch::WatchedNode::Count(const model::Cluster& cluster,
   const Duration span = has_baseline ? timing.asked_at - activity->asked_at : Duration::zero();
   const std::uint64_t failed = writes.Observe(cluster, before, now, span, timing.asked_at);
   next->write_fault = writes.fault();
-  next->is_suspect = writes.is_suspect();
+  const auto is_unclear = [](const auto& copy) { return IsReplayUnclear(copy.second); };
+  next->is_suspect =
+      writes.is_suspect() || (has_restarted && std::ranges::any_of(now.shards, is_unclear));
   if (!has_baseline) {
     totals = {{timing.asked_at}};
     return failed;

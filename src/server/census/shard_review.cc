@@ -36,7 +36,10 @@ bool WasOwnedIn(const model::Cluster& then, const model::CopyState& state) {
 
 /// Whether the copy holds only what was written since its node started.
 bool HasBegunEmpty(const ShardCounters& counters) {
-  return counters.files == 0 && counters.fields_created > 0 && !HasReplayedLog(counters);
+  const bool may_have_log = PLANTED(WritesInFlightHideLog)
+                                ? counters.cache_writes > counters.requests
+                                : MayHaveReplayedLog(counters);
+  return counters.files == 0 && counters.fields_created > 0 && !may_have_log;
 }
 
 /// One owner's copy, with the observations that apply to it.
@@ -65,7 +68,7 @@ struct SeenCopy {
   /// listing and its statistics while it creates one, so they often show that very moment. It needs
   /// `counters` and `listed`.
   [[nodiscard]] bool is_being_created() const {
-    return counters->files == 0 && counters->stored == 0 && !HasReplayedLog(*counters) &&
+    return counters->files == 0 && counters->stored == 0 && !MayHaveReplayedLog(*counters) &&
            !HasUnloadedLog(*counters) && listed->modified_at > StartOf(*node.statistics);
   }
   /// Whether it may be in that state, but only the statistics of its new process can tell.
@@ -82,6 +85,11 @@ struct SeenCopy {
   [[nodiscard]] const ShardCounters* earlier_counters() const {
     const Sighting& earlier = node.earlier;
     return earlier.statistics ? earlier.statistics->Find(state.shard) : nullptr;
+  }
+  /// Whether no earlier reading of this process has shown what the copy began with.
+  [[nodiscard]] bool is_start_unjudged() const {
+    return node.may_have_restarted || (counters != nullptr && earlier_counters() != nullptr &&
+                                       IsReplayUnclear(*earlier_counters()));
   }
 };
 
@@ -279,7 +287,7 @@ class ShardRules {
   void ReviewCounters(const SeenCopy& copy) const {
     if (copy.Has(kLostPoints) || !copy.is_readable()) return;
     const std::int64_t held_at = copy.state.held_at;
-    if (copy.node.may_have_restarted) {
+    if (copy.is_start_unjudged()) {
       const bool had_points =
           copy.had_files() || (held_at != 0 && held_at < StartOf(*copy.node.statistics));
       if (had_points &&
@@ -287,7 +295,7 @@ class ShardRules {
         Open(copy, kRecreated);
         copy.state.held_at = 0;
       }
-      return;
+      if (copy.node.may_have_restarted) return;
     }
     // Only the removal of a copy resets its count of points. A delete does not.
     const ShardCounters* earlier = copy.earlier_counters();
@@ -304,7 +312,7 @@ class ShardRules {
   /// copy has no counters while it reopens, and the record of its files can be outdated.
   void ReviewOnlyCopy(const SeenCopy& copy) const {
     const std::int64_t held_at = copy.state.held_at;
-    const bool is_telling = copy.node.may_have_restarted
+    const bool is_telling = copy.is_start_unjudged()
                                 ? copy.node.earlier_files.started != 0 &&
                                       held_at < StartOf(*copy.node.statistics) &&
                                       (copy.counters == nullptr || !copy.shows_delete())

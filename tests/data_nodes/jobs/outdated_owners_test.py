@@ -14,6 +14,7 @@ import operator_kit as kit
 import scenario
 from job_kit import DATABASE, Node, lines
 from scenario import START, harness, pc
+from status_kit import codes, wait_status
 
 RESTORE = ("restore", "-meta-only-overwrite-force")
 DAYS = 4
@@ -136,7 +137,8 @@ class AfterRebalance(unittest.TestCase):
 
 class OneShard(job_kit.JobCase):
     def set_owners(self, *nodes: Node) -> None:
-        """By a bare SetData, which keeps nothing."""
+        """By a bare SetData, which keeps nothing. The leader knows by then that the shard has points."""
+        self.cluster.let_the_leader_see()
         state = {"Term": 1, "Index": 1, **self.cluster.metadata()}
         (database,) = (entry for entry in state["Databases"] if entry["Name"] == DATABASE)
         shard = database["RetentionPolicies"][0]["ShardGroups"][0]["Shards"][0]
@@ -212,10 +214,14 @@ class OneShard(job_kit.JobCase):
         self.wait_reason("shards-unavailable")
         self.assert_not_adopted(empty)
         status = self.cluster.nodes[0].get_json("/cluster-status")
-        self.assertEqual((status["verdict"], status["reasons"][0]["code"]), ("critical", "shards-unavailable"))
-        for command in status["reasons"][0]["commands"][1:]:
+        lost, unavailable = status["reasons"][:2]
+        self.assertEqual((status["verdict"], lost["code"], unavailable["code"]),
+                         ("critical", "shards-lost", "shards-unavailable"))
+        for command in unavailable["commands"][1:]:
             self.cluster.must(*command.split()[1:], *kit.TO_THE_END)
         self.cluster.wait_for_count(DATABASE, 1002)
+        self.cluster.must("give-up-shards", "1")
+        wait_status(self.cluster, "a replica is missing", lambda found: codes(found) == {"shards-under-replicated"})
 
     def test_a_known_stray_does_not_replace_a_copy_that_was_dropped(self) -> None:
         owner, _ = self.begin(2)

@@ -77,6 +77,9 @@ constexpr Bug kBugs[] = {
      "Absences.DeletesAtRandom"},
     {"GrowthEndsLoss", "a restart after new writes passes for the return of a lost shard", 0,
      "Absences.LostShardsAtRandom"},
+    {"WritesInFlightHideLog", "writes in flight make a restarted copy look new", 0,
+     "Absences.YoungShardsAtRandom"},
+    {"StrayHidesLoss", "a shard with a stray copy is never lost", 0, "Absences.LostShardsAtRandom"},
     {"FirstListingProvesNothing", "a new leader overlooks a copy that has failed to open", 0,
      "Absences.LossesAtRandom"},
     // Engine adapter.

@@ -391,7 +391,14 @@ std::string ReturnWatch::WhyUnconfirmed(NodeId id) const {
                             node->listing->disk.recorded == RecordedEpoch(*cluster, id);
   if (node->listing && !lacks_marker && env_.census.AbsenceSince(*node) < Certainty::kSuspected &&
       !HasUnrecordedDisk(*cluster, *node)) {
-    return "";
+    // A job flushes copies, and the statistics then no longer show which ones have begun empty.
+    const Instant since =
+        std::max(report->leads_since, node->presence.returned_at.value_or(Instant::min()));
+    const bool awaits_reading = report->review && !node->reading.value && !node->hides_statistics &&
+                                env_.clock.Now() < since + datanode::kStatisticsPatience;
+    return awaits_reading
+               ? "the leader has not read the statistics of " + node->node.tcp_address + " yet"
+               : "";
   }
   return "the leader has not identified the disk of " + node->node.tcp_address +
          " since its start; if this lasts, check that node's log and free space";

@@ -117,10 +117,14 @@ std::vector<datanode::ShardPath> FindUnseenCopies(const CensusReport& report,
   const model::Cluster& cluster = *report.cluster;
   std::vector<datanode::ShardPath> found;
   for (const ShardId id : TargetsOfFailedWrites(report, *node.reading.value)) {
-    const auto lists_it = [id](const DataNodeReport& any) {
-      return any.listing && any.listing->Find(id) != nullptr;
-    };
     const model::ShardView shard = model::FindShard(cluster, id);
+    // An empty copy would prevent the adoption of a stray, but only a rejection lets a repair end
+    // a recorded loss.
+    const auto lists_it = [&](const DataNodeReport& any) {
+      return any.listing && any.listing->Find(id) != nullptr &&
+             (shard.owners->Contains(any.node.id) ||
+              model::ObservationsOf(cluster).notes.Find(id) == nullptr);
+    };
     if (id <= last && !probed.contains(id) && shard && IsKept(*shard.database, *shard.group) &&
         shard.owners->Contains(node.node.id) && MayFailToOpen(cluster, id) &&
         std::ranges::none_of(report.nodes, lists_it)) {

@@ -24,6 +24,8 @@ using model::ShardPresence;
 
 /// As the time in a lost shard's note, it lets no file pass for a lost one.
 constexpr std::int64_t kBeforeAnyFile = 1;
+/// As the size in a lost shard's note, it says only that the shard had points.
+constexpr std::uint64_t kUnknownLostBytes = kBytesWithoutAPointMax + 1;
 
 /// What is known of one owner's copy.
 struct OwnedCopy {
@@ -80,7 +82,7 @@ class LossRules {
     } else if (note_.presence == ShardPresence::kGivenUp) {
       if (LargestSize() > kBytesWithoutAPointMax && !others.has_job) NoteWritten();
     } else if (IsLost(others)) {
-      NoteLost();
+      NoteLost(others);
     } else {
       UpdateSize(others);
     }
@@ -181,7 +183,7 @@ class LossRules {
 
   [[nodiscard]] bool IsLost(OtherHolders others) const {
     if (All(&OwnedCopy::is_displaced)) return had_points() && !others.has_job;
-    if (others.has_unowned_copy) return false;
+    if (PLANTED(StrayHidesLoss) && others.may_have_stray) return false;
     const bool is_gone =
         (cluster_.feature_level() >= model::NoteCopies::kLevel && HasLastCopyGone()) ||
         (!others.has_job && All([this](const OwnedCopy& copy) { return IsAbsent(copy); }));
@@ -279,7 +281,7 @@ class LossRules {
     }
   }
 
-  void NoteLost() {
+  void NoteLost(OtherHolders others) {
     note_.presence = ShardPresence::kLost;
     if (All(&OwnedCopy::is_displaced)) {
       note_.modified_at = 0;
@@ -290,7 +292,9 @@ class LossRules {
       note_.bytes = 0;
       note_.modified_at = 0;
     }
-    note_.bytes = std::max(2 * LeastSizeOfLostFiles(), kBytesWithoutAPointMax + 1);
+    // Any stray is older than the loss, so only its size can show that it has the lost points.
+    note_.bytes = std::max(
+        {2 * LeastSizeOfLostFiles(), others.may_have_stray ? note_.bytes : 0, kUnknownLostBytes});
     note_.modified_at = std::max(note_.modified_at, kBeforeAnyFile);
     note_.new_bytes = 0;
     AdvanceTime();
@@ -395,6 +399,20 @@ model::ShardNote NoteOfOlderFile(model::ShardNote note, const ListedCopy& copy) 
   note.bytes = copy.bytes;
   note.modified_at = copy.modified_at;
   note.new_bytes = 0;
+  return note;
+}
+
+model::ShardNote NoteOfAdoption(model::ShardNote note, const ListedCopy& stray) {
+  const bool is_older = note.new_bytes <= kBytesWithoutAPointMax ||
+                        (stray.modified_at > 0 && stray.modified_at <= note.modified_at);
+  if (is_older && stray.has_points() && note.bytes > kUnknownLostBytes) {
+    note = NoteOfOlderFile(std::move(note), stray);
+  }
+  if (note.presence == ShardPresence::kLost) {
+    // As an owner's copy, the stray would otherwise pass for the lost files by its age.
+    note.modified_at = kBeforeAnyFile;
+    note.new_bytes = std::max({note.new_bytes, stray.bytes, kUnknownLostBytes});
+  }
   return note;
 }
 

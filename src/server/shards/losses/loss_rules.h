@@ -25,7 +25,7 @@ namespace almanac::server {
 /// Where a shard's points may be, other than on its owners.
 struct OtherHolders {
   bool has_job = false;
-  bool has_unowned_copy = false;
+  bool may_have_stray = false;  ///< Another node has points of it, or has not been listed yet.
 };
 
 /// Returns the note that follows from the stored one. Commit it no later than the review's changes
@@ -40,5 +40,8 @@ struct OtherHolders {
                                     const model::ShardNote& note);
 /// The note after the stream of such a copy has shown a file from the note's time or before.
 [[nodiscard]] model::ShardNote NoteOfOlderFile(model::ShardNote note, const ListedCopy& copy);
+/// The note of a lost shard once the leader adopts `stray`, as it was listed before any flush. The
+/// loss ends if the stray is large enough, and cannot hold only later writes.
+[[nodiscard]] model::ShardNote NoteOfAdoption(model::ShardNote note, const ListedCopy& stray);
 
 }  // namespace almanac::server

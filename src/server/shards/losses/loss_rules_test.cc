@@ -19,6 +19,7 @@
 #include "server/census/copy_review.h"
 #include "server/census/shard_notes.h"
 #include "server/fitness/standing.h"
+#include "server/shards/losses/loss_rules.h"
 #include "server/shards/losses/shard_ledger.h"
 
 namespace almanac::server {
@@ -74,6 +75,8 @@ class ShardLedgerTest : public ::testing::Test {
           .files = file_bytes_ > 0 ? 1U : 0U,
           .cache_writes = !has_begun_empty_ && *bytes_ > file_bytes_ ? 1U : 0U,
           .log_bytes = *bytes_ - file_bytes_};
+      statistics.shards[kShard].old_log_bytes = has_begun_empty_ ? 0 : *bytes_ - file_bytes_;
+      if (counters_) statistics.shards[kShard] = *counters_;
     }
     const CopyReview last = has_one_leader_ && report_.review ? *report_.review : CopyReview();
     report_ = {cluster_, {}, nullptr};
@@ -82,6 +85,7 @@ class ShardLedgerTest : public ::testing::Test {
       DataNodeReport& node = report_.nodes.emplace_back();
       node.node.id = id;
       node.listing = std::make_shared<const ShardListing>(listing);
+      if (stray_bytes_) node.unowned = {{kShard, *stray_bytes_, std::nullopt}};
       if (!has_statistics_) continue;
       node.reading = {std::make_shared<const datanode::NodeStatistics>(statistics), Instant()};
     }
@@ -118,6 +122,8 @@ class ShardLedgerTest : public ::testing::Test {
   CensusReport report_;
   bool has_statistics_ = true;
   std::optional<std::uint64_t> bytes_;
+  std::optional<std::uint64_t> stray_bytes_;
+  std::optional<datanode::ShardCounters> counters_;  ///< Replaces those that follow from the rest.
   std::uint64_t file_bytes_ = 0;
   std::uint64_t epoch_ = 1;
   bool has_one_leader_ = false;
@@ -293,6 +299,105 @@ TEST_F(ShardLedgerTest, ACopyThatWasEmptyBeforeTheStartIsNoLossHoweverLateTheSta
   has_begun_empty_ = true;
   Write(200);
   EXPECT_EQ(Review(), "written");
+}
+
+/// The counters of a copy without files that has taken writes with new fields.
+datanode::ShardCounters BusyCopy(std::uint64_t requests, std::uint64_t cached, std::uint64_t stored,
+                                 std::uint64_t old_log_bytes) {
+  datanode::ShardCounters counters{.requests = requests,
+                                   .stored = stored,
+                                   .fields_created = 1,
+                                   .cache_bytes = 100'000,
+                                   .log_writes = stored,
+                                   .cache_writes = cached,
+                                   .log_bytes = old_log_bytes + 1000};
+  counters.old_log_bytes = old_log_bytes;
+  return counters;
+}
+
+TEST_F(ShardLedgerTest, WritesInFlightAtARestartAreNoLoss) {
+  has_one_leader_ = true;
+  Write(100'000);
+  EXPECT_EQ(Review(), "written");
+  for (const std::uint64_t log_bytes : {100'000U, 20'000'000U}) {
+    for (const std::uint64_t stored : {0U, 5U}) {
+      Restart();
+      Write(100);
+      counters_ = BusyCopy(stored + 24, stored + 10, stored, log_bytes);
+      EXPECT_EQ(Review(), "written");
+      EXPECT_EQ(Review(), "written");
+      counters_ = BusyCopy(30, 40, 30, log_bytes);
+      EXPECT_EQ(Review(), "written");
+    }
+  }
+}
+
+TEST_F(ShardLedgerTest, WritesInFlightHideNoLoss) {
+  has_one_leader_ = true;
+  // A closed segment looks like a replayed log, and so does a write between two counters.
+  for (const auto& unclear : {BusyCopy(30, 28, 20, 11'000'000), BusyCopy(30, 31, 29, 0)}) {
+    counters_.reset();
+    Write(100'000);
+    EXPECT_EQ(Review(), "written");
+    Restart();
+    Write(100);
+    counters_ = unclear;
+    EXPECT_EQ(Review(), "written");
+    EXPECT_EQ(Review(), "written");
+    counters_ = BusyCopy(40, 40, 40, unclear.old_log_bytes);
+    EXPECT_EQ(Review(), "lost");
+    Commit(model::GiveUpShards{{kShard}});
+    Review();
+  }
+  Review();
+  Restart();
+  Write(100);
+  counters_ = BusyCopy(30, 28, 20, 0);
+  EXPECT_EQ(Review(), "lost");
+}
+
+TEST_F(ShardLedgerTest, AStrayHidesNoLoss) {
+  for (const std::uint64_t bytes : {6U, 100U, 100'000U}) {
+    stray_bytes_ = bytes;
+    LoseTheShard();
+    Write(100);
+    EXPECT_EQ(Review(), "lost");
+    stray_bytes_.reset();
+    EXPECT_EQ(Review(), "lost");
+    Commit(model::GiveUpShards{{kShard}});
+  }
+}
+
+TEST_F(ShardLedgerTest, AnAdoptedStrayEndsALossOnlyByItsSizeAndItsAge) {
+  const auto adopt = [this](std::uint64_t bytes, std::int64_t second) {
+    ListedCopy stray;
+    stray.bytes = bytes;
+    stray.modified_at = second * 1'000'000'000;
+    return NoteOfAdoption(*model::ObservationsOf(*cluster_).notes.Find(kShard), stray);
+  };
+  stray_bytes_ = 100;
+  LoseTheShard();
+  const std::int64_t old = modified_;
+  EXPECT_EQ(adopt(100'000, old).presence, model::ShardPresence::kWritten);
+  const model::ShardNote tiny = adopt(100, old);
+  Write(100'000);
+  EXPECT_EQ(Review(), "lost");
+  EXPECT_EQ(adopt(100'000, modified_).presence, model::ShardPresence::kLost);
+  EXPECT_EQ(adopt(100'000, old).presence, model::ShardPresence::kWritten);
+
+  Commit(model::NoteShards{{tiny}});
+  Restart();
+  bytes_ = 100'000;
+  modified_ = old;
+  EXPECT_EQ(Review(), "lost") << "the stray's age must not count once it is an owner's copy";
+}
+
+TEST_F(ShardLedgerTest, NoStrayEndsALossOfUnknownSize) {
+  LoseTheShard();
+  ListedCopy stray;
+  stray.bytes = 100;
+  EXPECT_EQ(NoteOfAdoption(*model::ObservationsOf(*cluster_).notes.Find(kShard), stray).presence,
+            model::ShardPresence::kLost);
 }
 
 TEST_F(ShardLedgerTest, TheDiskThatHasLostAShardDoesNotBringItBack) {

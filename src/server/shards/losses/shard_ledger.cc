@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -21,16 +22,29 @@ namespace {
 /// Limits the size of one log entry.
 constexpr std::size_t kNotesPerEntry = 10'000;
 
-/// The shards that a node holds without owning them. Adoption or a merge can rescue those.
-std::set<ShardId> ShardsWithUnownedCopies(const CensusReport& report) {
-  std::set<ShardId> shards;
-  for (const DataNodeReport& node : report.nodes) {
-    for (const UnownedCopy& copy : node.unowned) {
-      if (copy.bytes > 0 && copy.can_be_merged()) shards.insert(copy.shard);
+/// Finds where the points of a shard may be, other than on its owners.
+class HolderFinder {
+ public:
+  HolderFinder(const model::Cluster& cluster, const CensusReport& report)
+      : busy_(model::BusyShards(model::JobsOf(cluster))) {
+    for (const DataNodeReport& node : report.nodes) {
+      has_unlisted_node_ = has_unlisted_node_ || !node.listing;
+      for (const UnownedCopy& copy : node.unowned) {
+        if (copy.bytes > datanode::kBytesWithoutAPointMax && copy.can_be_merged()) {
+          strays_.insert(copy.shard);
+        }
+      }
     }
   }
-  return shards;
-}
+  [[nodiscard]] OtherHolders Of(ShardId shard) const {
+    return {busy_.contains(shard), has_unlisted_node_ || strays_.contains(shard)};
+  }
+
+ private:
+  const std::map<ShardId, model::JobId> busy_;
+  std::set<ShardId> strays_;
+  bool has_unlisted_node_ = false;
+};
 
 /// Below the level kDoubts, the note carries the doubts, as far as its released fields can. From
 /// that level on, those fields are cleared once the record has taken them over.
@@ -156,8 +170,7 @@ void OutdateDisksWithLoss(const model::Cluster& cluster, const model::Shard& sha
 std::vector<model::Command> LedgerCommands(const model::Cluster& cluster,
                                            const CensusReport& report) {
   const auto& notes = model::ObservationsOf(cluster).notes;
-  const auto busy = model::BusyShards(model::JobsOf(cluster));
-  const std::set<ShardId> spare = ShardsWithUnownedCopies(report);
+  const HolderFinder holders(cluster, report);
   model::NoteShards shards;
   model::SettleCopies disks{.job = {.disks_as_of = model::DisksAsOf(cluster)}};
   ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
@@ -165,8 +178,7 @@ std::vector<model::Command> LedgerCommands(const model::Cluster& cluster,
     if (stored == nullptr && notes.size() >= model::kShardNotesMax) return;
     const model::ShardNote before = stored != nullptr ? *stored : model::ShardNote{shard.id};
     OutdateDisksWithLoss(cluster, shard, before, &disks);
-    model::ShardNote note = ReviewLoss(cluster, report, shard, before,
-                                       {busy.contains(shard.id), spare.contains(shard.id)});
+    model::ShardNote note = ReviewLoss(cluster, report, shard, before, holders.Of(shard.id));
     UpdateReleasedMarks(cluster, report, shard, &note);
     if (note != before) shards.notes.push_back(std::move(note));
   });
@@ -188,15 +200,13 @@ std::set<ShardId> UnrecordedLosses(const model::Cluster& cluster, const CensusRe
     if (!change.opened.empty()) shards.insert(change.shard);
   }
   if (shards.empty()) return shards;
-  const auto busy = model::BusyShards(model::JobsOf(cluster));
-  const std::set<ShardId> spare = ShardsWithUnownedCopies(report);
+  const HolderFinder holders(cluster, report);
   std::erase_if(shards, [&](ShardId id) {
     const model::ShardView shard = model::FindShard(cluster, id);
     const model::ShardNote* stored = model::ObservationsOf(cluster).notes.Find(id);
     const model::ShardNote before = stored != nullptr ? *stored : model::ShardNote{id};
     return !shard || !shard.is_live || before.presence == model::ShardPresence::kLost ||
-           ReviewLoss(cluster, report, {id, shard.owners->list(), {}}, before,
-                      {busy.contains(id), spare.contains(id)})
+           ReviewLoss(cluster, report, {id, shard.owners->list(), {}}, before, holders.Of(id))
                    .presence != model::ShardPresence::kLost;
   });
   return shards;

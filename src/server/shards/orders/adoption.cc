@@ -12,6 +12,8 @@
 #include "model/jobs/copy_records.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
+#include "server/census/shard_notes.h"
+#include "server/shards/losses/loss_rules.h"
 #include "server/shards/removal_window.h"
 #include "server/shards/steps/next_action.h"
 #include "store/execute_and_wait.h"
@@ -52,6 +54,14 @@ std::optional<Instant> LastListedByOwner(const CensusReport& report, ShardId sha
   return last;
 }
 
+/// Whether a copy of this size may replace owners that list none. If the shard has had points, the
+/// loss must be recorded first, because the new owner's copy would hide it.
+bool MayReplaceOwners(const model::Cluster& cluster, ShardId shard, std::uint64_t bytes) {
+  if (!HasHadPoints(cluster, shard)) return bytes > 0;
+  return bytes > datanode::kBytesWithoutAPointMax &&
+         model::ObservationsOf(cluster).notes.Find(shard)->presence == model::ShardPresence::kLost;
+}
+
 }  // namespace
 
 Adopter::Adopter(AdopterEnvironment environment)
@@ -70,7 +80,8 @@ void Adopter::Observe(const CensusReport& report) {
     for (const DataNodeReport& node : report.nodes) {
       if (running.size() < report.nodes.size()) break;
       for (const UnownedCopy& copy : node.unowned) {
-        if (copy.can_be_merged() && copy.bytes > 0 && !copy.origin &&
+        if (copy.can_be_merged() && !copy.origin &&
+            MayReplaceOwners(*report.cluster, copy.shard, copy.bytes) &&
             !IsOutdated(copy.shard, node.node.id) && !LastListedByOwner(report, copy.shard)) {
           due.insert(copy.shard);
         }
@@ -108,6 +119,8 @@ void Adopter::UpdateNotes(const CensusReport& report) {
                            .try_emplace({copy.shard, node.node.id},
                                         CopyNote{IdentityOf(copy.shard, shard), env_.clock.Now()})
                            .first->second;
+      const ListedCopy* listed = node.listing ? node.listing->Find(copy.shard) : nullptr;
+      if (listed != nullptr && !note.first_listed.has_points()) note.first_listed = *listed;
       if (LastListedByOwner(report, copy.shard) > note.unowned_at) note.is_outdated = true;
     }
   }
@@ -175,8 +188,9 @@ std::optional<Adopter::Orphan> Adopter::FindOrphan(ShardId shard, const Survey& 
     if (view.owners->Contains(node)) return std::nullopt;
     if (!held->second.error.empty() || IsRefused(shard, node)) continue;
     const std::lock_guard lock(mutex_);
-    if (!has_owners || (held->second.size_bytes > 0 && !IsOutdated(shard, node) &&
-                        model::CopyRecordsOf(cluster).Find(shard, node) == nullptr)) {
+    if (!has_owners ||
+        (MayReplaceOwners(cluster, shard, held->second.size_bytes) && !IsOutdated(shard, node) &&
+         model::CopyRecordsOf(cluster).Find(shard, node) == nullptr)) {
       orphan.holders.push_back(node);
     }
   }
@@ -208,6 +222,7 @@ std::optional<Adopter::Decision> Adopter::Decide(ShardId shard, const Survey& su
     // Without an owner, adopt the best copy even if copies differ; `strays merge` needs an owner.
     if (decision.orphan.owners.empty()) {
       decision.adopted = {node};
+      decision.bytes = survey.listings.at(node).at(shard).size_bytes;
       return decision;
     }
   }
@@ -222,6 +237,7 @@ std::optional<Adopter::Decision> Adopter::Decide(ShardId shard, const Survey& su
     return std::nullopt;
   }
   decision.adopted = *common;
+  decision.bytes = survey.listings.at(common->front()).at(shard).size_bytes;
   return decision;
 }
 
@@ -265,6 +281,16 @@ copies::MergeReport Adopter::Compare(const copies::ShardIdentity& shard, NodeId 
                            {.mode = copies::Mode::kCompare}, unobserved, env_.stop);
 }
 
+ListedCopy Adopter::FirstListed(const Decision& decision) const {
+  const std::lock_guard lock(mutex_);
+  const auto note = notes_.find({decision.shard.id, decision.adopted.front()});
+  if (note != notes_.end() && note->second.first_listed.has_points())
+    return note->second.first_listed;
+  ListedCopy copy;
+  copy.bytes = decision.bytes;
+  return copy;
+}
+
 // Replaces the owners without a copy, which answer queries with nothing. Each is recorded as a
 // former owner, so the sweep merges any writes that still reach it.
 void Adopter::Commit(Decision decision, const Survey& survey) {
@@ -293,9 +319,10 @@ void Adopter::Commit(Decision decision, const Survey& survey) {
   }
   const model::ShardNote* note = model::ObservationsOf(*current).notes.Find(shard);
   if (note != nullptr && note->presence == model::ShardPresence::kLost) {
-    model::NoteShards found{{*note}};
-    found.notes.front().presence = model::ShardPresence::kWritten;
-    commands.emplace_back(std::move(found));
+    model::NoteShards judged{{NoteOfAdoption(*note, FirstListed(decision))}};
+    // This order keeps the loss if the leader dies in between.
+    const bool stays_lost = judged.notes.front().presence == model::ShardPresence::kLost;
+    commands.emplace(stays_lost ? commands.begin() : commands.end(), std::move(judged));
   }
   for (const model::Command& command : commands) {
     const auto executed = store::ExecuteAndWait(env_.store, env_.clock, command);

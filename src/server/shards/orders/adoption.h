@@ -39,6 +39,7 @@ struct AdopterEnvironment {
 /// A copy must pass the identity check. If the shard has owners, adoption must also not undo a
 /// delete. It then needs every data node's listing, and skips a copy that a job has recorded, that
 /// was unowned while an owner had the shard, or that has values which another copy lacks.
+/// If the shard has had points, its loss is recorded first, and ends only by NoteOfAdoption().
 class Adopter {
  public:
   explicit Adopter(AdopterEnvironment environment);
@@ -63,6 +64,7 @@ class Adopter {
     /// An owner has listed the shard since then, so this copy may have missed deletes.
     bool is_outdated = false;
     bool is_refused = false;
+    ListedCopy first_listed{};  ///< A check flushes the copy, which changes its size and its age.
   };
   /// One version of the metadata, and the listings that were requested after it.
   struct Survey {
@@ -80,6 +82,7 @@ class Adopter {
     copies::ShardIdentity shard;
     Orphan orphan;
     Nodes adopted;
+    std::uint64_t bytes = 0;  ///< Of the first adopted copy, before its check.
   };
 
   /// These two need mutex_.
@@ -100,6 +103,8 @@ class Adopter {
                                       const model::Cluster& cluster);
   [[nodiscard]] copies::MergeReport Compare(const copies::ShardIdentity& shard, NodeId from,
                                             NodeId to, const model::Cluster& cluster) const;
+  /// The adopted copy as this server first saw it.
+  [[nodiscard]] ListedCopy FirstListed(const Decision& decision) const;
   /// Does nothing unless `survey`, and the metadata since, still support the decision.
   void Commit(Decision decision, const Survey& survey);
 

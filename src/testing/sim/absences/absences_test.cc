@@ -144,6 +144,13 @@ TEST(Absences, LostShardsAtRandom) {
       RunWorlds(30, [](SimWorld& world, Counts& own) { CopyScenario(world, own).RunLostShard(); });
   PrintCounts(counts);
   EXPECT_GT(counts["a recorded loss was judged"], 0U);
+  EXPECT_GT(counts["a stray has one point"], 0U);
+}
+
+TEST(Absences, YoungShardsAtRandom) {
+  Counts counts =
+      RunWorlds(20, [](SimWorld& world, Counts& own) { CopyScenario(world, own).RunYoungShard(); });
+  EXPECT_GT(counts["writes have hidden a log"], 0U);
 }
 
 TEST(Absences, ALateCompactionEndsABar) {

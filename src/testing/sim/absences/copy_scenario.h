@@ -125,6 +125,28 @@ class CopyScenario {
     ExpectAllReady();
   }
 
+  /// The owners of a shard without files restart, while clients send their points again.
+  void RunYoungShard() {
+    const auto owners = Chance(0.7) ? std::vector{&host(2)} : std::vector{&host(1), &host(2)};
+    cluster_.AddShard(owners);
+    bool& takes_writes = cluster_.shards.at(kLostShard).takes_writes;
+    cluster_.Sleep(Between(world_.random(), seconds(1), seconds(5)));
+    takes_writes = false;
+    Settle();
+    for (int step = 0; step < 3; ++step) {
+      Host& owner = *owners.at(world_.random().Below(owners.size()));
+      Copy& copy = owner.disk.copies.at(kLostShard);
+      takes_writes = Chance(0.5);
+      Restart({&owner}, [&] { copy.writes_in_flight = 4 + world_.random().Below(21); });
+      if (copy.writes_in_flight >= copy.counters.cache_writes) Note("writes have hidden a log");
+      Pause();
+      copy.writes_in_flight = 0;
+      takes_writes = false;
+    }
+    Settle();
+    ExpectAllReady();
+  }
+
   /// Every copy of a small shard is lost. Only the return of its files may end that.
   void RunLostShard() {
     const auto owners = Chance(0.7) ? std::vector{&host(2)} : std::vector{&host(1), &host(2)};
@@ -133,6 +155,10 @@ class CopyScenario {
     cluster_.Sleep(Between(world_.random(), seconds(1), seconds(5)));
     takes_writes = false;
     if (Chance(0.5)) Flush(owners, kLostShard);
+    if (Chance(0.5)) {
+      Note("a stray has one point");
+      host(0).disk.Write(kLostShard, Points().set(0), world_.clock().WallNow());
+    }
     Settle();
     const bool fails_to_open = Chance(0.3);
     takes_writes = has_record() && Chance(0.6) &&

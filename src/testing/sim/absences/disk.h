@@ -35,6 +35,8 @@ struct Copy {
   WallTime first_flushed{};         ///< The earliest time that its first file can have.
   std::uint64_t deleted_bytes = 0;  ///< Deleted points count in their files until a compaction.
   std::uint64_t doubled_bytes = 0;  ///< The log that the node has found counts twice until a flush.
+  /// Writes with new fields that the node has counted, but that have not reached the cache.
+  std::uint64_t writes_in_flight = 0;
 
   [[nodiscard]] std::uint64_t file_bytes() const {
     return opened == Opening::kWhole ? files.count() * kPointBytes + deleted_bytes : 0;
@@ -115,6 +117,9 @@ struct Disk {
       datanode::ShardCounters& shown = shards[shard] = copy.counters;
       shown.cache_bytes = copy.log.count() * kPointBytes;
       shown.log_bytes = copy.log_bytes();
+      shown.old_log_bytes = copy.doubled_bytes;
+      shown.requests += copy.writes_in_flight;
+      shown.fields_created += copy.writes_in_flight;
       shown.file_bytes = copy.file_bytes();
       shown.files = shown.file_bytes > 0 ? 1 : 0;
     }
