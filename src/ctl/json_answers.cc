@@ -125,6 +125,7 @@ Result<ShownPreview> ParsePreview(std::string_view body) {
   preview.last_copies = http::JsonNumbers(*object, "last-copies");
   preview.doubtful_count = JsonNumber(*object, "doubtful-count");
   preview.keeps_files_because = JsonText(*object, "keeps-files-because");
+  preview.warning = JsonText(*object, "warning");
   return preview;
 }
 

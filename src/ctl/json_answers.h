@@ -106,6 +106,7 @@ struct ShownPreview {
   std::vector<std::uint64_t> last_copies;  ///< The first of them.
   std::size_t doubtful_count = 0;
   std::string keeps_files_because;
+  std::string warning;
 };
 [[nodiscard]] Result<ShownPreview> ParsePreview(std::string_view body);
 

@@ -27,6 +27,7 @@ endfunction()
 # answers/
 almanac_data_node_test(moving_answers_test 1800 long)
 almanac_data_node_test(placement_test 900 long)
+almanac_data_node_test(truncation_test 120 long)
 # The fake computes no query results.
 almanac_scenario(real_nodes_answers_test answers_test 3600 "real-nodes;long" --nodes real)
 
@@ -74,6 +75,7 @@ almanac_data_node_test(hidden_points_test 600 long)
 # The fake counts no failed writes.
 almanac_scenario(real_nodes_unseen_copies_test unseen_copies_test 400 "real-nodes;long" --nodes real)
 almanac_data_node_test(index_test 900 long)
+almanac_data_node_test(loss_verdicts_test 600 long)
 almanac_data_node_test(lost_shards_test 600 long)
 almanac_data_node_test(node_faults_test 180 long)
 almanac_data_node_test(refill_waits_test 900 long)

@@ -21,6 +21,8 @@
 namespace almanac::ctl {
 namespace {
 
+constexpr std::size_t kLostShardsNamed = 20;
+
 /// A string as it is, a list or map separated by commas, and "-" for nothing.
 std::string CensusCell(const boost::json::object& object, std::string_view key) {
   const boost::json::value* value = object.if_contains(key);
@@ -135,6 +137,11 @@ CommandResult ShowShardFaults(Invocation& invocation) {
     }
     findings += FindingLines(shard.get_object());
   }
+  const std::vector<std::uint64_t> lost = http::JsonNumbers(*health, "lost");
+  if (!lost.empty()) {
+    findings += "The earlier points of " + NameList("shard", lost, kLostShardsNamed) +
+                " are lost; `status` says what to do\n";
+  }
   std::ostream& out = invocation.out();
   out << "Shards\n==========\n";
   PrintSpaceTable(rows, out);
@@ -146,6 +153,7 @@ CommandResult ShowShardFaults(Invocation& invocation) {
     faults += http::JsonNumber(*health, kind);
     out << std::exchange(separator, ", ") << http::JsonNumber(*health, kind) << " " << kind;
   }
+  if (!lost.empty()) out << ", " << lost.size() << " lost";
   if (faults > rows.size() - 1) out << "; the first " << rows.size() - 1 << " are listed";
   out << "\n";
   return {};

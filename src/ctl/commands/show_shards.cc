@@ -244,7 +244,7 @@ Command ShowShardsCommand() {
       .flags = {{"v", "", "also show each copy's state, modification time and size",
                  &CommandFlags::verbose},
                 {"m", "",
-                 "show only under-replicated, unavailable and ownerless shards; takes no filter",
+                 "show only lost, under-replicated, unavailable and ownerless shards; no filter",
                  &CommandFlags::only_faults},
                 {"db", "name", "only the shards of this database", &CommandFlags::database},
                 {"rp", "name", "only the shards of this retention policy",

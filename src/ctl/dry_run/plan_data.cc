@@ -270,6 +270,8 @@ PlanResult PlanTruncateShards(Invocation& invocation, const CommandFlags& flags,
   // Servers of version 0.4.0 and earlier have no preview, and never refuse the command.
   const auto preview = AskPreview(
       invocation, {{"command", "truncate-shards"}, {"delay", FormatGoDuration(flags.delay)}});
+  if (preview && !preview->warning.empty())
+    facts->plan.would.push_back("warn that " + preview->warning);
   return preview ? WithRefusal(facts->plan, *preview) : facts->plan;
 }
 

@@ -22,6 +22,7 @@
 #include "model/placement/placement.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
+#include "server/api/shards/truncation.h"
 #include "server/api/shards/workload_json.h"
 #include "server/census/census.h"
 #include "server/census/shard_notes.h"
@@ -65,26 +66,46 @@ boost::json::array AddressesJson(const CensusReport& report, const std::vector<N
   return out;
 }
 
+boost::json::object FaultJson(const CensusReport& report, const ShardFault& fault, bool is_lost) {
+  const ShardStanding& standing = fault.standing;
+  const bool looks_healthy = standing.health == ShardHealth::kHealthy;
+  return {{"id", fault.shard.value()},
+          {"database", fault.database},
+          {"retention-policy", fault.policy},
+          {"health", is_lost && looks_healthy ? "lost" : std::string(Name(standing.health))},
+          {"wanted", standing.wanted},
+          {"replicas", AddressesJson(report, standing.replicas)},
+          {"down", AddressesJson(report, standing.down)},
+          {"missing", AddressesJson(report, standing.missing)},
+          {"incomplete", AddressesJson(report, standing.incomplete)},
+          {"behind", AddressesJson(report, standing.behind)},
+          {"unindexed", AddressesJson(report, standing.unindexed)},
+          {"conflicts", standing.conflicts},
+          {"problem", standing.problem}};
+}
+
+/// The faults, and then the lost shards that have none because writes have created them again.
+boost::json::array FaultsJson(const CensusReport& report, std::set<ShardId> lost) {
+  boost::json::array shards;
+  for (const ShardFault& fault : report.shards->faults) {
+    shards.push_back(FaultJson(report, fault, lost.erase(fault.shard) > 0));
+  }
+  if (lost.empty()) return shards;
+  const fitness::Judge judge(report);
+  for (const ShardId id : lost) {
+    const model::ShardView shard = model::FindShard(*report.cluster, id);
+    if (!shard || shards.size() >= ShardTally::kFaultsMax) continue;
+    const ShardFault fault{
+        id, shard.database->name, shard.policy->name,
+        Classify(judge, {id, shard.owners->list(), {}}, shard.policy->replica_n)};
+    shards.push_back(FaultJson(report, fault, /*is_lost=*/true));
+  }
+  return shards;
+}
+
 boost::json::object ShardHealthJson(const CensusReport& report, const model::Cluster& newest,
                                     bool reviews) {
   const ShardTally& tally = *report.shards;
-  boost::json::array shards;
-  for (const ShardFault& fault : tally.faults) {
-    const ShardStanding& standing = fault.standing;
-    shards.push_back(boost::json::object{{"id", fault.shard.value()},
-                                         {"database", fault.database},
-                                         {"retention-policy", fault.policy},
-                                         {"health", std::string(Name(standing.health))},
-                                         {"wanted", standing.wanted},
-                                         {"replicas", AddressesJson(report, standing.replicas)},
-                                         {"down", AddressesJson(report, standing.down)},
-                                         {"missing", AddressesJson(report, standing.missing)},
-                                         {"incomplete", AddressesJson(report, standing.incomplete)},
-                                         {"behind", AddressesJson(report, standing.behind)},
-                                         {"unindexed", AddressesJson(report, standing.unindexed)},
-                                         {"conflicts", standing.conflicts},
-                                         {"problem", standing.problem}});
-  }
   std::set<ShardId> lost_shards = reviews ? UnrecordedLosses(newest, report) : std::set<ShardId>();
   for (const ShardId shard : LostShards(newest)) lost_shards.insert(shard);
   boost::json::array lost;
@@ -94,7 +115,7 @@ boost::json::object ShardHealthJson(const CensusReport& report, const model::Clu
           {"unavailable", tally.unavailable},
           {"ownerless", tally.ownerless},
           {"lost", lost},
-          {"shards", shards}};
+          {"shards", FaultsJson(report, lost_shards)}};
 }
 
 /// The JSON of a dry run. `id` need not be a shard that exists.
@@ -211,10 +232,12 @@ void PreviewTruncation(const CallPtr& call) {
   const ApiContext& context = call->context();
   const auto cluster = context.store.view()->cluster;
   const auto report = context.data.census.report();
+  const model::UnixNanos at = ClampedSum(context.clock.WallNow().unix_nanos, delay->count());
   Preview preview;
-  preview.refusal = WhyNotTruncate(fitness::Judge(fitness::Evidence{*report, *cluster}),
-                                   ClampedSum(context.clock.WallNow().unix_nanos, delay->count()));
-  call->Json(boost::json::serialize(PreviewJson(preview, *cluster, ShardId())));
+  preview.refusal = WhyNotTruncate(fitness::Judge(fitness::Evidence{*report, *cluster}), at);
+  boost::json::object answer = PreviewJson(preview, *cluster, ShardId());
+  answer["warning"] = WarnOfRewritingQueries(*cluster, at);
+  call->Json(boost::json::serialize(answer));
 }
 
 }  // namespace

@@ -1,19 +1,16 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 // Routes on shards: /copy-shard, /remove-shard, /truncate-shards.
-#include <algorithm>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/go/go_duration.h"
 #include "base/numbers.h"
-#include "base/text/quantities.h"
 #include "model/lookups.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
+#include "server/api/shards/truncation.h"
 #include "server/census/census.h"
-#include "server/census/shard_notes.h"
 #include "server/fitness/standing.h"
 
 namespace almanac::server::routes {
@@ -52,35 +49,6 @@ void AnswerStatus(const CallPtr& call, const Result<Completion>& status) {
   if (is_ours) return call->Fail(status.error());
   if (code == ErrorCode::kPrecondition) return call->Fail(409, status.error().message);
   call->Fail(500, status.error().message);
-}
-
-std::string CutPointsText(const std::string& groups) {
-  return groups +
-         " may hold points later than the cut; those stay readable, so writing them again "
-         "duplicates them; DELETE such points before you write them again";
-}
-
-/// Warns if truncating `before` at `at` cuts a group with points. The listings do not tell the
-/// times of those points. Blocks.
-Completion WarnOfCutPoints(Census& census, const model::Cluster& before, std::int64_t at) {
-  std::vector<const model::ShardGroup*> cut;
-  ForEachKeptGroup(before, [&](const auto&, const auto&, const model::ShardGroup& group) {
-    if (group.effective_end() > std::max(at, group.start_time)) cut.push_back(&group);
-  });
-  if (cut.empty()) return {};
-  const auto report = census.Refresh();
-  const auto has_points = [&](const model::Shard& shard) {
-    if (!report || HasHadPoints(before, shard.id)) return true;
-    return std::ranges::any_of((*report)->nodes, [&](const DataNodeReport& node) {
-      const ListedCopy* copy = node.listing ? node.listing->Find(shard.id) : nullptr;
-      return copy != nullptr && copy->has_points();
-    });
-  };
-  const auto written = std::ranges::count_if(cut, [&](const model::ShardGroup* group) {
-    return std::ranges::any_of(group->shards, has_points);
-  });
-  if (written == 0) return {};
-  return {CutPointsText(FormatCount(static_cast<std::uint64_t>(written), "truncated shard group"))};
 }
 
 }  // namespace
@@ -138,9 +106,9 @@ void TruncateShards(const CallPtr& call) {
     if (!executed->outcome.ok()) return call->Fail(500, executed->outcome.error);
     // The truncation has succeeded, so a busy server must not report a failure.
     if (!call->context().workers.data.Submit([call, at, before] {
-          ReplyCompleted(call, WarnOfCutPoints(call->context().data.census, *before, at));
+          ReplyCompleted(call, {WarnOfTruncation(&call->context().data.census, *before, at)});
         })) {
-      ReplyCompleted(call, {CutPointsText("the shard groups that were cut")});
+      ReplyCompleted(call, {WarnOfTruncation(nullptr, *before, at)});
     }
   };
   call->context().store.ExecuteOwn(model::TruncateShardGroups{at}, call->origin(), on_truncated);

@@ -1,0 +1,68 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""truncate-shards names the continuous queries that can store a result twice, and the manual's remedy works."""
+import time
+from typing import Any
+
+import job_kit
+import operator_kit
+import scenario
+from job_kit import DATABASE
+from scenario import data_node, pc
+
+SECOND = 10**9
+CLAUSES = {"plain": "", "rare": "RESAMPLE EVERY 2s", "again": "RESAMPLE FOR 4s", "early": "RESAMPLE EVERY 500ms"}
+
+
+def select(name: str, condition: str = "") -> str:
+    return f"SELECT count(v) INTO {name} FROM live {condition} GROUP BY time(1s)"
+
+
+class Truncation(job_kit.JobCase):
+    def begin_with_queries(self) -> job_kit.Node:
+        self.cluster = self.enterContext(operator_kit.Cluster(1)).form()
+        self.settings = data_node.Settings(continuous_query_interval="100ms")
+        node = self.add()
+        self.cluster.create_database(DATABASE, 1, shard_duration="5200w")
+        for name, clause in CLAUSES.items():
+            node.query(f"CREATE CONTINUOUS QUERY {name} ON {DATABASE} {clause} BEGIN {select(name)} END")
+        return node
+
+    def test_the_command_and_its_dry_run_name_the_queries_that_rewrite_results(self) -> None:
+        node = self.begin_with_queries()
+        self.assertEqual(self.cluster.ctl("truncate-shards").stderr, "", "no group is cut")
+        node.write(DATABASE, f"m v=1i {time.time_ns()}")
+        named = f"continuous queries {DATABASE}.again, {DATABASE}.early can store"
+        self.assertIn(named, " ".join(self.cluster.must("truncate-shards", "-dry-run").split()))
+        done = self.cluster.ctl("truncate-shards")
+        self.assertEqual((done.returncode, done.stdout), (0, "Truncated shards.\n"))
+        self.assertIn(named, " ".join(done.stderr.split()))
+
+    def test_recomputing_removes_the_duplicates(self) -> None:
+        if not scenario.REAL:
+            self.skipTest("the fake computes no results")
+        node = self.begin_with_queries()
+        node.write(DATABASE, f"live v=1i {time.time_ns()}")
+        began = time.time_ns() // SECOND * SECOND + SECOND
+        self.cluster.must("truncate-shards", "-delay", "3s")
+        cut = self.cluster.metadata()["Databases"][0]["RetentionPolicies"][0]["ShardGroups"][0]["TruncatedAt"]
+        first = (cut + SECOND - 1) // SECOND * SECOND
+        while time.time_ns() < first + 9 * SECOND:
+            node.write(DATABASE, f"live v=1i {time.time_ns()}")
+            time.sleep(0.1)
+
+        def repeated(name: str) -> int:
+            rows: list[dict[str, Any]] = node.query(f"SELECT * FROM {name} WHERE time >= {began}", DATABASE)
+            self.assertGreater(len(rows), 8)
+            return len(rows) - len({row["time"] for row in rows})
+        self.assertEqual((repeated("plain"), repeated("rare")), (0, 0))
+        self.assertGreater(repeated("again"), 0)
+        span = f"WHERE time >= {first} AND time < {first + 4 * SECOND}"
+        node.query(f"DELETE FROM again {span}", DATABASE)
+        node.query(select("again", span), DATABASE)
+        pc.wait_for("the results are back", lambda: len(node.query(f"SELECT * FROM again {span}", DATABASE)) == 4)
+        self.assertEqual(repeated("again"), 0)
+
+
+if __name__ == "__main__":
+    scenario.main()
