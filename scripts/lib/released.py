@@ -23,8 +23,10 @@ LEVEL_9 = "270517e"
 LEVEL_10 = "dbe0ba2"
 #: Version 0.8.0.
 LEVEL_11 = "3b91302"
+#: Version 0.9.0, which is also at feature level 11.
+VERSION_0_9 = "d4a9a35"
 
-ALL = (FIRST, LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9, LEVEL_10, LEVEL_11)
+ALL = (FIRST, LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9, LEVEL_10, LEVEL_11, VERSION_0_9)
 LAST = ALL[-1]
 #: The release check builds and runs only these.
 SAMPLE = f"{FIRST} {LAST}"

@@ -101,5 +101,9 @@ class InterfacesOfLevel11Test(InterfacesTest):
     release = released.LEVEL_11
 
 
+class InterfacesOfVersion09Test(InterfacesTest):
+    release = released.VERSION_0_9
+
+
 if __name__ == "__main__":
     harness.main()

@@ -67,6 +67,9 @@ class ReleasesTest(unittest.TestCase):
     def test_level_11(self):
         self.compare(released.LEVEL_11)
 
+    def test_version_0_9(self):
+        self.compare(released.VERSION_0_9)
+
 
 class ShapesTest(unittest.TestCase):
     def test_each_kind_of_break_in_json_is_reported(self):

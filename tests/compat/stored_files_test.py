@@ -160,6 +160,10 @@ class StoredFilesOfLevel11Test(StoredFilesTest):
     release = released.LEVEL_11
 
 
+class StoredFilesOfVersion09Test(StoredFilesTest):
+    release = released.VERSION_0_9
+
+
 class JobsAndRolesTest(ServerCase):
     release = released.LEVEL_4
 
@@ -206,6 +210,10 @@ class JobsAndRestoresOfLevel10Test(JobsAndRolesTest):
 
 class JobsAndRestoresOfLevel11Test(JobsAndRolesTest):
     release = released.LEVEL_11
+
+
+class JobsAndRestoresOfVersion09Test(JobsAndRolesTest):
+    release = released.VERSION_0_9
 
 
 class ShardNotesTest(ServerCase):
@@ -263,6 +271,10 @@ class ShardNotesOfLevel11Test(ShardNotesTest):
     release = released.LEVEL_11
 
 
+class ShardNotesOfVersion09Test(ShardNotesTest):
+    release = released.VERSION_0_9
+
+
 class DisksAndPlacementTest(ServerCase):
     """No data node runs, so the server knows these facts only from the release's files."""
 
@@ -317,6 +329,10 @@ class DisksAndPlacementOfLevel11Test(DisksAndPlacementTest):
     release = released.LEVEL_11
 
 
+class DisksAndPlacementOfVersion09Test(DisksAndPlacementTest):
+    release = released.VERSION_0_9
+
+
 class DatabaseMovesTest(ServerCase):
     """The log finishes a move that is half done in the snapshot, cancels a second, and leaves a third paused."""
 
@@ -344,6 +360,10 @@ class DatabaseMovesOfLevel10Test(DatabaseMovesTest):
 
 class DatabaseMovesOfLevel11Test(DatabaseMovesTest):
     release = released.LEVEL_11
+
+
+class DatabaseMovesOfVersion09Test(DatabaseMovesTest):
+    release = released.VERSION_0_9
 
 
 class QueryRunnersTest(ServerCase):
@@ -376,6 +396,10 @@ class QueryRunnersOfLevel11Test(QueryRunnersTest):
     release = released.LEVEL_11
 
 
+class QueryRunnersOfVersion09Test(QueryRunnersTest):
+    release = released.VERSION_0_9
+
+
 class RestartsAndExpiryTest(QueryRunnersTest):
     release = released.LEVEL_10
     name = "turns"
@@ -383,6 +407,10 @@ class RestartsAndExpiryTest(QueryRunnersTest):
 
 class RestartsAndExpiryOfLevel11Test(RestartsAndExpiryTest):
     release = released.LEVEL_11
+
+
+class RestartsAndExpiryOfVersion09Test(RestartsAndExpiryTest):
+    release = released.VERSION_0_9
 
 
 class DoubtsTest(ServerCase):
@@ -407,6 +435,10 @@ class DoubtsTest(ServerCase):
 
     def test_snapshot(self):
         self.assert_doubts_are_whole("doubts_in_snapshot")
+
+
+class DoubtsOfVersion09Test(DoubtsTest):
+    release = released.VERSION_0_9
 
 
 if __name__ == "__main__":

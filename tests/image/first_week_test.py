@@ -17,7 +17,7 @@ from ansible_kit import ROOT, Traffic, pc, released, repeating, run
 
 PAGE = "routine_tasks.md"
 HOSTS = "db1 db2 db3"
-EARLIER = released.LEVEL_11
+EARLIER = released.LAST
 SETUP = f"{kit.MINIMAL_SETUP}\n{kit.nspawn.INSTALL} --download-only prometheus"
 
 

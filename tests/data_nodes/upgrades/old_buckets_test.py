@@ -67,5 +67,9 @@ class BucketOfLevel11(BucketOfLevel8):
     release = released.LEVEL_11
 
 
+class BucketOfVersion09(BucketOfLevel8):
+    release = released.VERSION_0_9
+
+
 if __name__ == "__main__":
     bucket_kit.main()

@@ -77,5 +77,9 @@ class ToolOfLevel11(ToolOfLevel5):
     release = released.LEVEL_11
 
 
+class ToolOfVersion09(ToolOfLevel5):
+    release = released.VERSION_0_9
+
+
 if __name__ == "__main__":
     scenario.main()

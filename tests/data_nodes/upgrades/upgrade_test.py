@@ -142,6 +142,10 @@ class MovesOfLevel11(MovesOfLevel4):
     release, level = released.LEVEL_11, 11
 
 
+class MovesOfVersion09(MovesOfLevel4):
+    release, level = released.VERSION_0_9, 11
+
+
 class Rebalances(UpgradeCase):
     def test_a_rolling_upgrade_in_the_middle_of_a_rebalance(self):
         """The old job ends shard by shard. The next one moves the databases as a whole."""
@@ -276,6 +280,10 @@ class RefillsOfLevel11(Refills):
     release = released.LEVEL_11
 
 
+class RefillsOfVersion09(Refills):
+    release = released.VERSION_0_9
+
+
 class Restores(UpgradeCase):
     """The servers and the tool of the release make the backup, and begin the restore."""
 
@@ -370,6 +378,10 @@ class RestoresOfLevel10(Restores):
 
 class RestoresOfLevel11(Restores):
     release, level = released.LEVEL_11, 11
+
+
+class RestoresOfVersion09(Restores):
+    release, level = released.VERSION_0_9, 11
 
 
 class LostShards(UpgradeCase):
