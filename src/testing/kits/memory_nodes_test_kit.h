@@ -138,11 +138,13 @@ struct MemoryCopy {
   /// Compacts the last `count` files.
   void Compact(std::size_t count = std::numeric_limits<std::size_t>::max()) {
     Flush();
-    if (files.empty()) return;
-    const tsm::FileName last = files.rbegin()->first;
+    if (!files.empty()) CompactUpTo(files.rbegin()->first, count);
+  }
+  /// Compacts the `count` files that end with `last`.
+  void CompactUpTo(tsm::FileName last, std::size_t count) {
     ModelValues values;
-    for (; count > 0 && !files.empty(); --count) {
-      values.merge(files.extract(std::prev(files.end())).mapped().values);
+    for (; count > 0 && files.upper_bound(last) != files.begin(); --count) {
+      values.merge(files.extract(std::prev(files.upper_bound(last))).mapped().values);
     }
     Tick();
     if (values.empty()) return;
@@ -208,6 +210,8 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
   static constexpr ShardId kShard{7};
 
   testing::ManualClock clock;
+  /// Gets the number of bytes whenever a caller has received a part of a stream.
+  std::function<void(std::size_t)> on_streamed = nullptr;
 
   MemoryNode& operator[](const std::string& address) { return nodes_[address]; }
 
@@ -308,7 +312,13 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
       }
       const std::size_t count = response_.copy(into.data(), into.size(), sent_);
       sent_ += count;
-      if (is_stream_ && response_.size() > tsm::TarEndMark().size()) node_.streamed_bytes += count;
+      if (is_stream_ && response_.size() > tsm::TarEndMark().size()) {
+        node_.streamed_bytes += count;
+        if (nodes_.on_streamed) {
+          const std::lock_guard lock(nodes_.mutex_);
+          nodes_.on_streamed(count);
+        }
+      }
       return count;
     }
 

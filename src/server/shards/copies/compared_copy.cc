@@ -8,7 +8,7 @@ namespace almanac::server::copies {
 namespace {
 
 /// A search is repeated when a compaction interferes with it, up to this many attempts in all.
-constexpr int kSearchAttemptsMax = 4;
+constexpr int kSearchAttemptsMax = 8;
 
 }  // namespace
 
@@ -28,6 +28,20 @@ Status ComparedCopy::Scan(Evidence evidence, const FileFilter& is_needed,
   return {};
 }
 
+Status ComparedCopy::ScanAfterCompaction(const FileFilter& is_needed) {
+  return reader_.ScanAfterCompaction(is_needed).map(
+      [this](KnownFiles files) { files_ = std::move(files); });
+}
+
+Result<bool> ComparedCopy::HoldFiles(std::size_t first_joined) {
+  FileStreams& streams = reader_.streams();
+  const Status held = streams.Hold(std::span(files_).subspan(first_joined));
+  if (held) return true;
+  streams.CloseIdle();
+  if (streams.TakeFileGoneFlag()) return false;
+  return tl::unexpected(held.error());
+}
+
 FileNumber ComparedCopy::NumberOf(const KnownFile& file) {
   const auto [entry, is_new] =
       numbers_.try_emplace({file.name, file.tsm_digest}, static_cast<FileNumber>(names_.size()));
@@ -39,6 +53,7 @@ Result<FileCursors> ComparedCopy::OpenJoin(std::size_t first_joined) {
   joined_.clear();
   unjoined_.clear();
   cursors_.clear();
+  reader_.streams().EndHold();
   FileCursors cursors;
   for (std::size_t i = 0; i < files_.size(); ++i) {
     const FileNumber number = NumberOf(files_[i]);
@@ -82,15 +97,23 @@ Status ComparedCopy::LookUpInFile(const ValueBatch& batch, Values values, const 
   return {};
 }
 
-Result<bool> ComparedCopy::MarkDeletedValues(const ValueBatch& batch, Values values) {
+Result<std::optional<tsm::FileName>> ComparedCopy::MarkDeletedValues(const ValueBatch& batch,
+                                                                     Values values) {
   std::map<FileNumber, const KnownFile*> current;
   for (const KnownFile& file : files_) current[NumberOf(file)] = &file;
   std::erase_if(cursors_, [&](const auto& entry) { return !current.contains(entry.first); });
+  std::optional<tsm::FileName> doubted;
+  for (const ValueBatch::Value& value : values) {
+    const auto found = current.find(value.file[side_]);
+    if (found == current.end() || value.is_stale || value.is_settled()) continue;
+    const KnownFile& file = *found->second;
+    if (file.may_be_gone) doubted = std::min(doubted.value_or(file.name), file.name);
+  }
+  if (doubted) return doubted;
   for (ValueBatch::Value& value : values) {
     if (value.file[side_] == 0) continue;
     if (const auto found = current.find(value.file[side_]); found != current.end()) {
       const KnownFile& file = *found->second;
-      if (file.may_be_gone && !value.is_stale && !value.is_settled()) return false;
       if (file.deletions == nullptr) continue;
       const auto tombstones = file.deletions->Parsed(operation_.shared.memory);
       if (!tombstones) return tl::unexpected(tombstones.error());
@@ -101,19 +124,25 @@ Result<bool> ComparedCopy::MarkDeletedValues(const ValueBatch& batch, Values val
     value.is_same[side_] = false;
     value.is_stale = true;
   }
-  return true;
+  return std::nullopt;
 }
 
 Status ComparedCopy::SearchFiles(const ValueBatch& batch, Values values, bool includes_unjoined) {
   bool is_file_gone = false;
+  std::optional<tsm::FileName> doubted;
+  const auto is_needed = [&doubted](const KnownFile& file) {
+    return file.lacks_deletions() || (file.may_be_gone && doubted && file.name >= *doubted);
+  };
   for (int attempt = 0; attempt < kSearchAttemptsMax; ++attempt) {
     Status step;
-    // A full scan of a large copy takes minutes, so first ask only for the doubtful files.
-    const bool is_full = is_file_gone || attempt == kSearchAttemptsMax - 1;
-    if (attempt > 0 || !includes_unjoined) {
-      step = Scan(is_full ? Evidence::kWhole : Evidence::kAny, [attempt](const KnownFile& file) {
-        return file.lacks_deletions() || (attempt > 0 && file.may_be_gone);
-      });
+    // A full scan of a large copy takes minutes, so it is the last resort.
+    if (attempt == kSearchAttemptsMax - 1) {
+      const Rereading rereading(operation_.progress);
+      step = Scan(Evidence::kWhole, is_needed);
+    } else if (is_file_gone) {
+      step = ScanAfterCompaction(is_needed);
+    } else if (attempt > 0 || !includes_unjoined) {
+      step = Scan(Evidence::kAny, is_needed);
     }
     // Search the newest file first, so that an older one is read only for values not found yet.
     for (auto file = files_.rbegin(); step && file != files_.rend(); ++file) {
@@ -129,9 +158,10 @@ Status ComparedCopy::SearchFiles(const ValueBatch& batch, Values values, bool in
     }
     is_file_gone = !step && reader_.streams().TakeFileGoneFlag();
     if (is_file_gone) continue;
-    const Result<bool> is_certain = step.and_then([&] { return MarkDeletedValues(batch, values); });
-    if (!is_certain) return tl::unexpected(is_certain.error());
-    if (*is_certain) return {};
+    const auto marked = step.and_then([&] { return MarkDeletedValues(batch, values); });
+    if (!marked) return tl::unexpected(marked.error());
+    doubted = *marked;
+    if (!doubted) return {};
   }
   return Fail(ErrorCode::kUnavailable,
               "data node " + reader_.node() + " keeps compacting the shard");

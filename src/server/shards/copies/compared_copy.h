@@ -37,6 +37,11 @@ class ComparedCopy {
   /// recognizes them (see CopyReader::Recognize()).
   [[nodiscard]] Status Scan(Evidence evidence, const FileFilter& is_needed = nullptr,
                             std::optional<Digest> expected = std::nullopt);
+  /// Updates files() after one of them was found to be gone; see CopyReader::ScanAfterCompaction().
+  [[nodiscard]] Status ScanAfterCompaction(const FileFilter& is_needed = nullptr);
+  /// Opens the streams for OpenJoin(), so that a compaction cannot interrupt the join. Returns
+  /// false if a file has already gone.
+  [[nodiscard]] Result<bool> HoldFiles(std::size_t first_joined);
   /// Opens cursors for a merge join on files(), from the index `first_joined` on. The earlier files
   /// are the *unjoined* files, which only SearchUnjoinedFiles() reads.
   [[nodiscard]] Result<FileCursors> OpenJoin(std::size_t first_joined);
@@ -63,8 +68,9 @@ class ComparedCopy {
   [[nodiscard]] Status SearchFiles(const ValueBatch& batch, Values values, bool includes_unjoined);
   [[nodiscard]] Status LookUpInFile(const ValueBatch& batch, Values values, const KnownFile& file);
   /// Marks as stale the values that have been deleted from the file in which they were found.
-  /// Returns false if only another scan can tell whether such a file still exists.
-  [[nodiscard]] Result<bool> MarkDeletedValues(const ValueBatch& batch, Values values);
+  /// Returns the first such file of which only another scan can tell whether it still exists.
+  [[nodiscard]] Result<std::optional<tsm::FileName>> MarkDeletedValues(const ValueBatch& batch,
+                                                                       Values values);
 
   const Operation& operation_;
   const Side side_;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/shards/copies/compared_copy.h"
+#include "server/shards/copies/findings.h"
 #include "server/shards/copies/join_plan.h"
 #include "server/shards/copies/round_pace.h"
 #include "server/shards/copies/type_check.h"
@@ -19,8 +20,15 @@ namespace {
 
 using Value = ValueBatch::Value;
 
-/// A join ends early if a compaction removes a file before its stream is open.
+/// A join ends early if a compaction removes a file whose stream is not held.
 constexpr int kJoinsMax = 4;
+/// Each scan before a join reads only what has changed during the previous one, so they get
+/// shorter.
+constexpr int kPreparationsMax = 12;
+
+tl::unexpected<Failure> KeepsCompacting() {
+  return tl::unexpected(Failure{Outcome::kRetry, "the data nodes keep compacting the shard"});
+}
 
 class Comparison {
  public:
@@ -62,7 +70,8 @@ class Comparison {
     if (options_.explains_missing) {
       const Delivery* sent = operation_.task.FindDelivery(pair_.destination, pair_.source);
       const KnownFiles& original = copies_.destination.files();
-      report_.has_original_changed = sent == nullptr || sent->CountSent(original) < original.size();
+      report_.has_original_changed =
+          sent == nullptr || sent->files.CountSame(original) < original.size();
     }
     if (is_equal_ && !copies_.destination.is_absent() && copies_.source.reader().is_whole() &&
         copies_.destination.reader().is_whole()) {
@@ -115,37 +124,54 @@ class Comparison {
     copies_[side].reader().RequireWitness(options_.since, /*may_wait=*/!options_.is_proof);
   }
 
+  Attempt<> ScanCopies() {
+    const Evidence of_destination = options_.is_proof ? Evidence::kFresh : evidence();
+    const Delivery* last = operation_.task.FindDelivery(pair_.source, pair_.destination);
+    defers_destination_ = scans_source_last() && last != nullptr && last->was_large;
+    const bool begins_with_destination = scans_source_last() && !defers_destination_;
+    if (begins_with_destination) {
+      if (Attempt<> step = Scan(Side::kDestination, of_destination); !step) return step;
+    }
+    const FileFilter is_needed = NeededByFirstScans(operation_, pair_, options_);
+    const Status scanned = copies_.source.Scan(evidence(), is_needed, UploadedFiles(Side::kSource));
+    if (!scanned) return FirstReadFailure(scanned.error());
+    NoteSourceFiles();
+    LimitRound();
+    rechecked_at_ = delivery_.read_at;  // A stream shows the files as they were at its start.
+    if (scans_source_last()) return {};
+    return Scan(Side::kDestination, of_destination, is_needed, UploadedFiles(Side::kDestination));
+  }
+
   Attempt<> Compare() {
     // A stream shows which values a copy has. What the copy lacks follows only from a whole one.
     if (!options_.is_provisional) RequireWitness(Side::kSource);
     if (options_.counts_surplus) RequireWitness(Side::kDestination);
-    const Evidence of_destination = options_.is_proof ? Evidence::kFresh : evidence();
-    Attempt<> step = scans_source_last() ? Scan(Side::kDestination, of_destination) : Attempt<>();
-    if (!step) return step;
-    const Status scanned = copies_.source.Scan(evidence(), nullptr, UploadedFiles(Side::kSource));
-    if (!scanned) return FirstReadFailure(scanned.error());
-    // What the source receives from here on is left to the next comparison.
-    report_.source_version = copies_.source.reader().WholeVersion();
-    delivery_ = copies_.source.reader().AsDelivery();
-    LimitRound();
-    rechecked_at_ = delivery_.read_at;  // A stream shows the files as they were at its start.
-    if (!scans_source_last()) {
-      step = Scan(Side::kDestination, of_destination, nullptr, UploadedFiles(Side::kDestination));
-    }
+    Attempt<> step = ScanCopies();
     for (int joins = 0; step && joins < kJoinsMax; ++joins) {
-      const Attempt<JoinPlan> plan = Prepare();
+      const Attempt<JoinPlan> plan = Prepare(/*is_first=*/joins == 0);
       if (!plan) return tl::unexpected(plan.error());
+      if (joins == 0) NoteSourceFiles();
       is_equal_ = plan->is_equal && joins == 0;
       if (plan->is_needless) return {};
+      const Rereading rereading(operation_.progress, /*is_repeated=*/joins > 0);
       step = Join(*plan, /*is_first=*/joins == 0);
       if (step) return step;
       for (const Side side : kBothSides) {
-        if (copies_[side].reader().streams().TakeFileGoneFlag())
-          step = Scan(side, Evidence::kWhole);
+        if (copies_[side].reader().streams().TakeFileGoneFlag()) step = ScanAfterCompaction(side);
       }
     }
-    if (!step) return step;
-    return tl::unexpected(Failure{Outcome::kRetry, "the data nodes keep compacting the shard"});
+    return step ? KeepsCompacting() : step;
+  }
+
+  /// What the source receives after its last scan is left to the next comparison.
+  void NoteSourceFiles() {
+    report_.source_version = copies_.source.reader().WholeVersion();
+    delivery_ = copies_.source.reader().AsDelivery();
+  }
+
+  Attempt<> ScanAfterCompaction(Side side) {
+    const Status scanned = copies_[side].ScanAfterCompaction();
+    return scanned ? Attempt<>() : ReadFailure(scanned.error(), side);
   }
 
   /// Lets a round end early if clients outrun it. It must not if the destination also lacks older
@@ -154,39 +180,65 @@ class Comparison {
     const Delivery* last = operation_.task.FindDelivery(pair_.source, pair_.destination);
     if (!options_.is_round || last == nullptr) return;
     const auto was_left_out = [&](const KnownFile& file) {
-      return file.modified.last < last->known_until && !last->contents.contains(file.content);
+      return file.modified.last < last->known_until && !last->files.Has(file);
     };
     if (std::ranges::any_of(copies_.source.files(), was_left_out)) return;
     pace_ = RoundPace(Now(), delivery_.read_at - last->read_at);
   }
 
-  /// Plans a join, and streams the files that it needs and that only an earlier task has read.
-  Attempt<JoinPlan> Prepare() {
-    for (int round = 0; round < kJoinsMax; ++round) {
+  /// A round's destination has only what the task has sent, so it may not need a scan at all.
+  Attempt<> ScanDeferredDestination() {
+    if (!defers_destination_) return {};
+    const Delivery& last = operation_.task.deliveries.at({pair_.source, pair_.destination});
+    defers_destination_ = IsCheaperToRepeat(tuning_, last, copies_.source.files());
+    return defers_destination_ ? Attempt<>() : Scan(Side::kDestination, evidence());
+  }
+
+  /// Makes the copy's files from `first_joined` on ready for a join. Returns false if that took a
+  /// scan, which can change the plan.
+  Attempt<bool> PrepareFiles(Side side, std::size_t first_joined, bool holds) {
+    const KnownFiles& files = copies_[side].files();
+    if (first_joined == files.size()) return true;
+    // Only an earlier task has read these files, or their streams would probably not find them.
+    const auto is_needed = [first = files[first_joined].name, holds](const KnownFile& file) {
+      if (file.lacks_deletions()) return true;
+      if (file.name < first || file.kept == nullptr) return file.name >= first;
+      return holds && file.may_be_gone && file.kept->form != KeptBytes::Form::kWhole;
+    };
+    if (std::ranges::any_of(files, is_needed)) {
+      return Scan(side, Evidence::kAny, is_needed).map([] { return false; });
+    }
+    const Result<bool> is_held = holds ? copies_[side].HoldFiles(first_joined) : true;
+    if (!is_held) return ReadFailure(is_held.error(), side);
+    if (*is_held) return true;
+    return ScanAfterCompaction(side).map([] { return false; });
+  }
+
+  /// Plans a join. After a scan, it returns to the same copy before any other long read, in which
+  /// that copy's newest files would be compacted again.
+  Attempt<JoinPlan> Prepare(bool is_first) {
+    for (int round = 0; round < kPreparationsMax; ++round) {
+      if (Attempt<> step = ScanDeferredDestination(); !step) return tl::unexpected(step.error());
       const JoinPlan plan = PlanJoin(operation_, pair_, options_, copies_.source.files(),
                                      copies_.destination.files());
-      bool is_ready = true;
+      Attempt<bool> is_ready = true;
       for (const Side side : kBothSides) {
-        const KnownFiles& files = copies_[side].files();
-        if (plan.is_needless || plan.first_joined[side] == files.size()) continue;
-        const auto is_needed = [first =
-                                    files[plan.first_joined[side]].name](const KnownFile& file) {
-          return file.lacks_deletions() || (file.kept == nullptr && file.name >= first);
-        };
-        if (std::ranges::none_of(files, is_needed)) continue;
-        is_ready = false;
-        const Attempt<> step = Scan(side, evidence(), is_needed);
-        if (!step) return tl::unexpected(step.error());
+        if (plan.is_needless || !is_ready || !*is_ready) break;
+        // Such a join is short, and reads few of the destination's files, if any.
+        const bool is_lazy = is_first && plan.skips_surplus && side == Side::kDestination;
+        is_ready = PrepareFiles(side, plan.first_joined[side], /*holds=*/!is_lazy);
       }
-      if (is_ready) return plan;
+      if (!is_ready) return tl::unexpected(is_ready.error());
+      if (*is_ready) return plan;
     }
-    return tl::unexpected(Failure{Outcome::kRetry, "the data nodes keep compacting the shard"});
+    return KeepsCompacting();
   }
 
   Attempt<> Join(const JoinPlan& plan, bool is_first) {
     const Both<KnownFiles> joined{copies_.source.files(), copies_.destination.files()};
     unchecked_.assign(joined.source.begin() + static_cast<std::ptrdiff_t>(plan.first_joined.source),
                       joined.source.end());
+    delivery_.was_large = TotalBytes(unchecked_) >= tuning_.large_bytes;
     Both<FileCursors> cursors;
     for (const Side side : kBothSides) {
       auto opened = copies_[side].OpenJoin(plan.first_joined[side]);
@@ -200,7 +252,7 @@ class Comparison {
     }
     ValueBatch batch(pages.bytes());
     using enum MergeJoin::Surplus;
-    const auto uncounted = plan.uses_finding && !options_.is_proof ? kSkipped : kNoted;
+    const auto uncounted = plan.skips_surplus ? kSkipped : kNoted;
     MergeJoin join(std::move(cursors), position_, options_.counts_surplus ? kTaken : uncounted);
     for (bool has_ended = false; !has_ended; batch.Clear()) {
       const Result<bool> filled = join.Fill(batch);
@@ -213,7 +265,7 @@ class Comparison {
       }
       if (Attempt<> settled = Settle(batch); !settled) return settled;
     }
-    if (is_first && !plan.uses_finding) NoteFindings(plan, joined, join);
+    if (is_first) is_equal_ = NoteFindings(operation_, plan, joined, join, copies_);
     return {};
   }
 
@@ -231,28 +283,6 @@ class Comparison {
       position_ = {std::string(batch.NameOf(first).key), batch.NameOf(first).type, first.time};
     }
     return ReadFailure(error, join.failed_side());
-  }
-
-  void NoteFindings(const JoinPlan& plan, const Both<KnownFiles>& joined, const MergeJoin& join) {
-    is_equal_ = join.differing(Side::kSource).empty() && join.differing(Side::kDestination).empty();
-    if (is_equal_) {
-      operation_.task.equal_copies.insert(
-          std::minmax({DigestOfFiles(joined.source), DigestOfFiles(joined.destination)}));
-    }
-    for (const Side side : kBothSides) {
-      for (const KnownFile& file : std::span(joined[side]).subspan(plan.first_joined[side])) {
-        operation_.task.checked.insert(file.content);
-      }
-      if (TotalBytes(joined[side]) < tuning_.listed_bytes()) continue;
-      const Side other = OtherSide(side);
-      Containment finding{{}, join.differing(side).empty(), NodeOf(other), {}};
-      for (const KnownFile& file : joined[side]) {
-        if (join.differing(side).contains(copies_[side].NumberOf(file))) break;
-        finding.contents.insert(file.content);
-      }
-      for (const KnownFile& file : joined[other]) finding.within[file.name] = file.content;
-      operation_.task.Note(std::move(finding));
-    }
   }
 
   /// The source comes last, so that a value is written soon after it was seen there.
@@ -416,6 +446,7 @@ class Comparison {
   KnownFiles unchecked_;  ///< The source's files in the join, until the first write.
   Instant rechecked_at_{};
   bool has_paused_ = false;
+  bool defers_destination_ = false;  ///< It has not been scanned, and counts as having no files.
   Both<bool> is_witnessed_{};
 };
 

@@ -10,7 +10,9 @@
 // 2. The equal files with which both copies begin need no comparison, and stay *unjoined*. So do
 //    source files that an earlier join of the task has found in the destination, and all
 //    files if a verdict has the digests of both copies (join_plan.h).
-// 3. A merge join reads the other files once, and fills a batch with differences.
+// 3. A merge join reads the other files once, and fills a batch with differences. Their streams
+//    are opened beforehand, so a compaction cannot remove them. If one has already gone, an
+//    incremental scan finds what has replaced it.
 // 4. A recheck of both copies drops the differences that writes in flight, overwrites and
 //    deletes explain. The rest is looked up in the unjoined files, then counted and written.
 //

@@ -22,7 +22,13 @@ constexpr std::uint64_t kStreamedBytesPerSecond = 50 << 20;
 /// tolerance only saves scans; it proves nothing.
 constexpr std::uint64_t kEmptyLogBytesMax = 4096;
 /// A flush or a compaction just after a stream also contradicts it, but not this often in a row.
-constexpr std::size_t kContradictionsMax = 5;
+constexpr std::size_t kContradictionsMax = 7;
+/// A scan whose files do not add up is repeated with fewer left out. It first streams the files
+/// that may be gone, then the newest quarter of the copy, and only then all of it.
+enum class Breadth : std::uint8_t { kNew, kDoubtful, kQuarter, kAll };
+constexpr std::array kBreadths{Breadth::kNew,      Breadth::kDoubtful, Breadth::kDoubtful,
+                               Breadth::kDoubtful, Breadth::kQuarter,  Breadth::kAll,
+                               Breadth::kAll,      Breadth::kAll};
 /// A file system's clock lags by up to a tick of the kernel.
 constexpr std::chrono::milliseconds kFileClockLag{20};
 
@@ -36,6 +42,18 @@ std::optional<std::int64_t> LastModifiedNs(const std::optional<HeldShard>& listi
 std::uint64_t SizeGap(const HeldShard& listing, const KnownFiles& files) {
   const std::uint64_t bytes = TotalBytes(files);
   return std::max(bytes, listing.size_bytes) - std::min(bytes, listing.size_bytes);
+}
+
+/// Adds to `is_needed` the files that a scan of this breadth must stream.
+FileFilter Widened(const FileFilter& is_needed, Breadth breadth, const KnownFiles& files) {
+  if (breadth == Breadth::kNew) return is_needed;
+  auto first = files.end();
+  std::uint64_t left = breadth == Breadth::kQuarter ? TotalBytes(files) / 4 : 0;
+  while (first != files.begin() && std::prev(first)->size() <= left) left -= (--first)->size();
+  const auto newest = first == files.end() ? std::nullopt : std::optional(first->name);
+  return [=](const KnownFile& file) {
+    return file.may_be_gone || (newest && file.name >= *newest) || (is_needed && is_needed(file));
+  };
 }
 
 }  // namespace
@@ -178,8 +196,8 @@ Result<bool> CopyReader::ScanOnce(Evidence evidence, std::uint64_t threshold,
   std::optional<KnownFiles> files = std::move(*walked);
   const bool is_incremental = !skipped.files.empty();
   if (files && listing && is_incremental) {
-    files =
-        InferCurrentFiles(last_.files, std::move(skipped), std::move(*files), listing->size_bytes);
+    files = InferCurrentFiles(last_.files, std::move(skipped), std::move(*files),
+                              listing->size_bytes, LastModifiedNs(listing).value_or(kSinceAlways));
   }
   if (!files) return false;
   const bool is_whole = !is_incremental || (is_unchanged && last_.is_whole &&
@@ -212,13 +230,17 @@ Result<datanode::StreamConfirmation> CopyReader::Confirm() {
 
 Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_needed) {
   const Tuning& tuning = operation_.shared.tuning;
-  // A scan whose files do not add up is repeated with fewer left out.
-  const std::array thresholds{tuning.tiny_bytes(), tuning.large_bytes, 0UL, 0UL, 0UL};
   datanode::UploadGate::Lease hold;
   counts_files_first_ = false;
   if (claim_) claim_->counters.reset();
-  for (std::size_t step = 0, contradictions = 0; step < thresholds.size();) {
-    const Result<bool> adds_up = ScanOnce(evidence, thresholds.at(step), is_needed);
+  for (std::size_t step = 0, contradictions = 0; step < kBreadths.size();) {
+    const Breadth breadth = kBreadths.at(step);
+    const std::uint64_t threshold = breadth == Breadth::kAll ? 0
+                                    : step <= 1              ? tuning.tiny_bytes()
+                                                             : tuning.large_bytes;
+    const Rereading rereading(operation_.progress, /*is_repeated=*/breadth >= Breadth::kQuarter);
+    const Result<bool> adds_up =
+        ScanOnce(evidence, threshold, Widened(is_needed, breadth, last_.files));
     if (!adds_up) return tl::unexpected(adds_up.error());
     if (!*adds_up) {
       ++step;
@@ -231,10 +253,10 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
     last_.listing.reset();
     last_.is_whole = false;
     operation_.shared.notes.SetLastScan(key_, last_);
-    step = std::max(step, contradictions);
     if (++contradictions == kContradictionsMax) {
       return Fail(ErrorCode::kUnknownOutcome, confirmation->reason());
     }
+    step = std::max(step, contradictions);
     // The files that were just read have not changed, and the witness checks their exact number and
     // size. An upload to the node would delay its figures until they no longer describe the scan.
     evidence = Evidence::kAny;
@@ -246,6 +268,13 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
     hold = std::move(*held);
   }
   return KeepsChanging();
+}
+
+Result<KnownFiles> CopyReader::ScanAfterCompaction(const FileFilter& is_needed) {
+  const Rereading rereading(operation_.progress);
+  return Scan(Evidence::kAny, [&, gone = streams_.gone_file()](const KnownFile& file) {
+    return file.name == gone || (is_needed && is_needed(file));
+  });
 }
 
 Result<std::optional<KnownFiles>> CopyReader::Recognize(Digest expected) {

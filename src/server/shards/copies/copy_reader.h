@@ -46,6 +46,9 @@ class CopyReader {
   /// it is set. They hold all that the node had accepted only if confirmation() says so.
   /// kUnknownOutcome, besides the errors of the witness: the node keeps cutting its streams.
   [[nodiscard]] Result<KnownFiles> Scan(Evidence evidence, const FileFilter& is_needed = nullptr);
+  /// The Scan() to use when streams() has found a file gone. It streams only what has changed. If
+  /// the previous scan was whole, the result still rests on a stream of each file.
+  [[nodiscard]] Result<KnownFiles> ScanAfterCompaction(const FileFilter& is_needed = nullptr);
   /// Streams the files with one request, where Scan() needs three. Returns them only if they have
   /// that digest. The copy then has those files, but it may have more.
   [[nodiscard]] Result<std::optional<KnownFiles>> Recognize(Digest expected);
@@ -69,7 +72,8 @@ class CopyReader {
                                                              const FileVisitor& visitor);
   /// Describes the files of the last scan as sent.
   [[nodiscard]] Delivery AsDelivery() const {
-    return {MarkAfter(last_.files), ContentsOf(last_.files), last_.known_until, scanned_at_};
+    return {MarkAfter(last_.files), FilePrefix(last_.files, last_.files.size()), last_.known_until,
+            scanned_at_};
   }
 
   /// Opens a stream, and learns from its first file whether the copy is large.

@@ -10,15 +10,6 @@
 #include "tsm/packed_index.h"
 
 namespace almanac::server::copies {
-namespace {
-
-/// The buffers of a stream, its connection and its cursor take about this many times its
-/// read-ahead.
-constexpr std::size_t kBuffersPerStream = 3;
-
-std::size_t ReadAhead(const Tuning& tuning) { return tuning.chunk_bytes / 4; }
-
-}  // namespace
 
 FileCursor::FileCursor(FileStreams& streams, KnownFile file, FileNumber number)
     : streams_(streams),
@@ -42,7 +33,7 @@ tl::unexpected<Error> FileCursor::AnnotateWithFile(const Error& error) const {
 
 Status FileCursor::ChargeStream() {
   SharedState& shared = streams_.operation().shared;
-  if (shared.memory.Add(charge_, kBuffersPerStream * ReadAhead(shared.tuning), Need::kEssential)) {
+  if (shared.memory.Add(charge_, shared.tuning.stream_bytes(), Need::kEssential)) {
     return {};
   }
   return Fail(ErrorCode::kExhausted, "too many files are being read; retry after a compaction");
@@ -76,7 +67,8 @@ Status FileCursor::OpenIndex() {
   }
   tsm::Source& source = packed_index_ != nullptr ? *packed_index_ : *index_stream_;
   index_ = std::make_unique<tsm::IndexReader>(
-      tsm::SectionReader(source, file_.tsm_size - offset, ReadAhead(shared.tuning)), offset);
+      tsm::SectionReader(source, file_.tsm_size - offset, shared.tuning.read_ahead_bytes()),
+      offset);
   return tsm::Skip(source, offset - from);
 }
 
@@ -84,8 +76,8 @@ Status FileCursor::OpenBlocks() {
   auto stream = streams_.At(file_);
   if (!stream) return tl::unexpected(stream.error());
   block_stream_ = std::move(*stream);
-  blocks_ = std::make_unique<tsm::SectionReader>(*block_stream_, file_.index_offset,
-                                                 ReadAhead(streams_.operation().shared.tuning));
+  blocks_ = std::make_unique<tsm::SectionReader>(
+      *block_stream_, file_.index_offset, streams_.operation().shared.tuning.read_ahead_bytes());
   return tsm::ReadFileHeader(*blocks_);
 }
 

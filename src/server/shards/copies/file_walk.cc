@@ -6,6 +6,7 @@
 #include <cstring>
 #include <limits>
 
+#include "server/shards/copies/incremental_scan.h"
 #include "tsm/copy_digest.h"
 #include "tsm/file_reader.h"
 #include "tsm/packed_index.h"
@@ -60,14 +61,20 @@ Result<std::shared_ptr<TombstoneFile>> FileWalk::KeepDeletions(std::string file)
   return Annotate(kept.error(), operation_.path().Directory() + " on data node " + node_);
 }
 
-bool FileWalk::ReserveWhole(KeptBytes& kept) const {
-  const Tuning& tuning = operation_.shared.tuning;
+bool FileWalk::IsCostlyToReach() const {
   // A stream for this file would first send the earlier files that are not older.
   std::uint64_t skipped = 0;
   for (const auto& [modified_ns, size] : std::span(passed_).first(passed_.size() - 1)) {
     if (modified_ns >= file_->modified_ns) skipped += size;
   }
-  if (file_->size >= tuning.large_bytes && file_->size > skipped) return false;
+  return file_->size <= skipped;
+}
+
+bool FileWalk::ReserveWhole(KeptBytes& kept) const {
+  const Tuning& tuning = operation_.shared.tuning;
+  // The new files of a busy copy are read several times, by the join and by the rechecks.
+  const bool is_new = stream_->since() != kSinceAlways;
+  if (file_->size >= tuning.large_bytes && !is_new && !IsCostlyToReach()) return false;
   const Need need = file_->size < tuning.tiny_bytes() ? Need::kBatch : Need::kWholeFile;
   if (!operation_.shared.memory.Add(kept.charge, file_->size, need)) return false;
   if (kept.pages.Map(file_->size)) return true;
@@ -144,13 +151,16 @@ Result<KnownFile> FileWalk::Read(bool keeps, const tsm::Sink& relay) {
   const KnownFile* before = FindFile(known_, file.name);
   const bool is_kept = before != nullptr && before->kept != nullptr &&
                        before->tsm_size == file.tsm_size &&
-                       before->modified.Overlaps(file.modified);
+                       before->modified.Overlaps(file.modified) &&
+                       (before->kept->form == KeptBytes::Form::kWhole || !IsCostlyToReach());
   const auto kept = keeps && !is_kept ? std::make_shared<KeptBytes>() : nullptr;
   if (Status read = ReadBytes(file, kept.get(), relay); !read) return tl::unexpected(read.error());
   auto deletions = KeepDeletions(std::move(file_->tombstones));
   if (!deletions) return tl::unexpected(deletions.error());
   file.SetDeletions(std::move(*deletions));
   if (before != nullptr && before->tsm_digest == file.tsm_digest) file.kept = before->kept;
+  if (kept != nullptr && kept->form == KeptBytes::Form::kWhole && before != nullptr)
+    file.kept = kept;
   operation_.task.Attach(file);
   if (file.kept == nullptr && keeps) file.kept = is_kept ? std::make_shared<KeptBytes>() : kept;
   return file;

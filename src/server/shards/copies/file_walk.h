@@ -38,6 +38,7 @@ class FileWalk {
 
  private:
   [[nodiscard]] Result<std::shared_ptr<TombstoneFile>> KeepDeletions(std::string file) const;
+  [[nodiscard]] bool IsCostlyToReach() const;
   [[nodiscard]] bool ReserveWhole(KeptBytes& kept) const;
   /// `window` is the newest part of the file, and ends with `fresh` bytes at offset `end`.
   void KeepIndex(KeptBytes& kept, std::string_view window, std::size_t fresh, std::uint64_t end);

@@ -48,10 +48,11 @@ using FileFilter = std::function<bool(const KnownFile&)>;
                                               const FileFilter& is_needed);
 
 /// Infers all files of the copy from those that `arrived`, those that were skipped, and the size
-/// that the node listed just before the scan. Returns nothing if the sizes do not add up; the
-/// caller must then scan again and skip fewer files.
+/// and the time of change that the node listed just before the scan. Returns nothing if the sizes
+/// do not add up; the caller must then scan again and skip fewer files.
 [[nodiscard]] std::optional<KnownFiles> InferCurrentFiles(const KnownFiles& before,
                                                           SkippedFiles skipped, KnownFiles arrived,
-                                                          std::uint64_t listed_bytes);
+                                                          std::uint64_t listed_bytes,
+                                                          std::int64_t listed_ns);
 
 }  // namespace almanac::server::copies

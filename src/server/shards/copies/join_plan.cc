@@ -8,6 +8,11 @@
 namespace almanac::server::copies {
 namespace {
 
+constexpr std::uint64_t kUncomparedLargeFilesMin = 16;
+/// At the default merge-write-rate, these take about a second.
+constexpr std::uint64_t kRepeatedValuesMax = 100'000;
+constexpr std::uint64_t kRepeatedLargeFilesMax = 4;
+
 std::uint64_t BytesFrom(const KnownFiles& files, std::size_t first) {
   std::uint64_t bytes = 0;
   for (const KnownFile& file : std::span(files).subspan(first)) bytes += file.size();
@@ -42,28 +47,67 @@ JoinPlan PlanJoin(const Operation& operation, const Pair& pair, const MergeOptio
   // The source's may repeat them, and kSourceWins and kTail do not search the unjoined files.
   const bool has_others =
       equal < theirs.size() || (options.mode != Mode::kCompare && equal < ours.size());
-  if (!only_adds && !options.explains_missing && has_others) {
-    for (std::uint64_t bytes = 0; equal > 0; --equal) {
-      bytes += ours[equal - 1].size();
+  const bool overwrites = !only_adds && !options.explains_missing;
+  const auto without_cheap_files = [&](std::size_t count) {
+    for (std::uint64_t bytes = 0; count > 0; --count) {
+      bytes += ours[count - 1].size();
       if (bytes >= tuning.large_bytes) break;
     }
-  }
+    return count;
+  };
+  if (overwrites && has_others) equal = without_cheap_files(equal);
+  using enum JoinPlan::Basis;
   const Delivery* delivery = operation.task.FindDelivery(pair.source, pair.destination);
   if (delivery != nullptr && (options.is_round || options.mode == Mode::kTail)) {
-    const std::size_t sent = delivery->CountSent(ours);
-    if (sent > equal) return {{sent, equal}, true, sent == ours.size()};
+    const std::size_t sent = delivery->files.CountDerived(ours);
+    if (sent > equal) return {{sent, equal}, kDelivery, true, sent == ours.size()};
   }
-  const std::size_t contained =
-      only_adds ? operation.task.CountContained(ours, pair.destination, theirs, options.is_proof)
-                : 0;
-  if (contained <= equal) return {{equal, equal}, false, equal == ours.size()};
-  // A few new values are most likely in the destination's newest files too.
+  std::size_t contained = only_adds || options.mode == Mode::kSourceWins
+                              ? operation.task.CountContained(pair, ours, theirs, options.is_proof)
+                              : 0;
+  if (overwrites) {
+    // The destination may have overwritten those too, so leave them out only if that saves much.
+    contained = without_cheap_files(contained);
+    const std::uint64_t saved =
+        BytesFrom(ours, std::min(equal, contained)) - BytesFrom(ours, contained);
+    if (saved < kUncomparedLargeFilesMin * tuning.large_bytes) contained = 0;
+  }
+  if (contained <= equal) {
+    // Most new values of a busy original are not yet in its upload, so they need not be read.
+    const std::uint64_t surplus_min = 2 * BytesFrom(ours, equal) + tuning.large_bytes;
+    const bool skips = options.explains_missing && BytesFrom(theirs, equal) > surplus_min;
+    return {{equal, equal}, kEqualFiles, skips, equal == ours.size()};
+  }
+  // A few new values are most likely in the destination's newest files too. Only a merge that adds
+  // searches the others.
   std::size_t their_first_joined = equal;
-  for (std::size_t i = equal; i < theirs.size(); ++i) {
+  for (std::size_t i = equal; only_adds && i < theirs.size(); ++i) {
     const bool is_large = theirs[i].size() >= tuning.large_bytes;
     if (is_large && BytesFrom(ours, contained) < tuning.large_bytes) their_first_joined = i + 1;
   }
-  return {{contained, their_first_joined}, true, contained == ours.size()};
+  return {{contained, their_first_joined}, kFinding, !options.is_proof, contained == ours.size()};
+}
+
+FileFilter NeededByFirstScans(const Operation& operation, const Pair& pair,
+                              const MergeOptions& options) {
+  if (!options.counts_surplus || !options.verified.empty() || !operation.task.files.empty()) {
+    return nullptr;
+  }
+  CopyNotes& notes = operation.shared.notes;
+  const KnownFiles ours = notes.LastScanOf({pair.source, pair.shard.id}).files;
+  const KnownFiles theirs = notes.LastScanOf({pair.destination, pair.shard.id}).files;
+  if (ours.empty() || theirs.empty() || ours.front().content == theirs.front().content) {
+    return nullptr;
+  }
+  return [](const KnownFile& file) { return file.kept == nullptr; };
+}
+
+bool IsCheaperToRepeat(const Tuning& tuning, const Delivery& delivery, const KnownFiles& ours) {
+  const std::size_t sent = delivery.files.CountDerived(ours);
+  if (sent == 0) return false;
+  const FilePrefix::Extent mixed = delivery.files.After(ours[sent - 1].name.generation);
+  return mixed.values_max + delivery.tail_values <= kRepeatedValuesMax &&
+         mixed.bytes <= kRepeatedLargeFilesMax * tuning.large_bytes;
 }
 
 model::VerifiedCopy DescribeFiles(const TaskMemory& task, const MergeOptions& options,

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -51,6 +52,9 @@ struct Tuning {
 
   /// From this size, a listing of all the node's shards costs less than streaming the copy again.
   [[nodiscard]] std::uint64_t listed_bytes() const { return large_bytes / 4; }
+  [[nodiscard]] std::size_t read_ahead_bytes() const { return chunk_bytes / 4; }
+  /// About what the buffers of a stream, its connection and its cursor take.
+  [[nodiscard]] std::size_t stream_bytes() const { return 3 * read_ahead_bytes(); }
   /// Smaller files are mostly recent flushes, which the node soon compacts.
   [[nodiscard]] std::uint64_t tiny_bytes() const { return large_bytes / 32; }
 };
@@ -84,6 +88,20 @@ struct Operation {
     return {shard.database, shard.policy, shard.id};
   }
   [[nodiscard]] tsm::TimeRange group_times() const { return {shard.start, shard.end - 1}; }
+};
+
+/// Sets Progress::reads_again for its lifetime.
+class Rereading {
+ public:
+  explicit Rereading(Progress& progress, bool is_repeated = true)
+      : flag_(progress.reads_again), was_set_(flag_.exchange(flag_ || is_repeated)) {}
+  ~Rereading() { flag_ = was_set_; }
+  Rereading(const Rereading&) = delete;
+  Rereading& operator=(const Rereading&) = delete;
+
+ private:
+  std::atomic<bool>& flag_;
+  const bool was_set_;
 };
 
 struct Failure {

@@ -169,6 +169,23 @@ TEST_P(ReadCosts, WritesCostLittleMore) {
   EXPECT_LE(Cost(), 5);
 }
 
+// A later task knows the files, but no longer has their indexes.
+TEST_P(ReadCosts, TheNextNightReadsNewFilesNoMoreOftenThanOldOnes) {
+  Generate(s_, {{{1, 4}}});
+  Generate(o_, {{{3, 4}, {5, 4}}});
+  EXPECT_TRUE(Run("s", "o", kBothWays).IsSettled());
+  progress_.memory = nullptr;
+  const std::uint64_t old_size = s_.copy->FileBytes();
+  const ModelValues day =
+      Integers("cpu,host=late#!~#v", 0, static_cast<std::int64_t>(old_size / 16));
+  size_ = Fill(s_, day).FileBytes();
+  o_.copy->block_values = 700;
+  Fill(o_, day);
+  s_.streamed_bytes = o_.streamed_bytes = 0;
+  EXPECT_TRUE(Run("s", "o", kBothWays).IsSettled());
+  EXPECT_LE(Cost(), 4.2);
+}
+
 TEST_P(ReadCosts, ACompactionBetweenThePassesCostsOneMore) {
   const std::uint64_t gap = Generate(s_, WeeklyLayout(0)) - Generate(o_, Lacking(10));
   o_.on_stream = [&, streams = 0]() mutable {

@@ -197,6 +197,8 @@ struct Progress {
   std::atomic<std::uint64_t> bytes_read{0};
   std::atomic<std::uint64_t> bytes_uploaded{0};
   std::atomic<std::uint64_t> values_written{0};
+  /// True while the operation repeats a read, because the node has replaced files.
+  std::atomic<bool> reads_again{false};
   std::shared_ptr<TaskMemory> memory{};  ///< For the implementation.
   /// If set, a merge calls this before each write, and ends with kRetry if it returns a reason. A
   /// long merge can outlast the restart of a node on another disk.

@@ -42,9 +42,11 @@ Attempt<bool> WriteTail(const Operation& operation, const Pair& pair, Delivery& 
   });
   if (!written && written.error().outcome == Outcome::kOutrun) return false;
   if (!written) return tl::unexpected(written.error());
-  if (!visited) return FirstReadFailure(visited.error());
+  const bool is_compacted = !visited && source.streams().TakeFileGoneFlag();
+  if (!visited && !is_compacted) return FirstReadFailure(visited.error());
   if (written = writer.Flush(); !written) return tl::unexpected(written.error());
-  const std::optional<TailMark>& next = *visited;
+  delivery.tail_values += writer.written();
+  const std::optional<TailMark> next = visited.value_or(std::nullopt);
   if (!next) return false;
   delivery.mark = *next;
   delivery.read_at = began;

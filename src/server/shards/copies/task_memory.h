@@ -25,11 +25,43 @@
 
 namespace almanac::server::copies {
 
+/// The first files of a copy at one time.
+class FilePrefix {
+ public:
+  FilePrefix() = default;
+  /// The first `count` of `files`.
+  FilePrefix(const KnownFiles& files, std::size_t count);
+
+  [[nodiscard]] bool Has(const KnownFile& file) const { return contents_.contains(file.content); }
+  /// Returns how many of the first `files` are among these.
+  [[nodiscard]] std::size_t CountSame(const KnownFiles& files) const;
+  /// The same for later `files` of the same copy, but it also counts what compactions have made
+  /// from these files alone. A compaction names its output after its last input.
+  [[nodiscard]] std::size_t CountDerived(const KnownFiles& files) const;
+
+  struct Extent {
+    std::uint64_t bytes = 0;
+    std::uint64_t values_max = 0;
+  };
+  /// Of those among these files that have a later generation.
+  [[nodiscard]] Extent After(std::uint64_t generation) const;
+
+ private:
+  struct Generation {
+    std::uint64_t last_sequence = 0;
+    Extent extent;
+  };
+
+  std::set<Digest> contents_;
+  std::map<std::uint64_t, Generation> generations_;  ///< Those whose files are all among these.
+};
+
 /// A result of a merge join: every value in certain files of one copy is also in another copy.
 struct Containment {
-  std::set<Digest> contents;  ///< The digests of the contained files.
-  bool is_total = false;      ///< True if those are all files of their copy.
-  std::string node;           ///< The node that has the containing copy.
+  FilePrefix files;       ///< The contained ones.
+  bool is_total = false;  ///< True if those are all files of their copy.
+  std::string origin;     ///< The node that has them.
+  std::string node;       ///< The node that has the containing copy.
   std::map<tsm::FileName, Digest> within;
 };
 
@@ -42,13 +74,12 @@ struct TailMark {
 /// What the task has sent from one copy to another, by uploads and merges. It proves nothing.
 struct Delivery {
   TailMark mark;
-  std::set<Digest> contents;     ///< The source's files at the last upload or comparison.
-  std::int64_t known_until = 0;  ///< As in LastScan, for `contents`.
-  Instant read_at;               ///< The destination lacks what has reached the source since.
-  bool is_outrun = false;        ///< Too much has reached it for a tail.
-
-  /// Returns how many of the first `files` of the source have been sent.
-  [[nodiscard]] std::size_t CountSent(const KnownFiles& files) const;
+  FilePrefix files;               ///< The source's, at the last upload or comparison.
+  std::int64_t known_until = 0;   ///< As in LastScan, for `files`.
+  Instant read_at;                ///< The destination lacks what has reached the source since.
+  std::uint64_t tail_values = 0;  ///< What tails have sent after `files`.
+  bool was_large = false;  ///< The last comparison had so much to send that a scan of it is slow.
+  bool is_outrun = false;  ///< Too much has reached it for a tail.
 };
 
 struct TaskMemory {
@@ -71,10 +102,10 @@ struct TaskMemory {
   /// node.
   void Attach(KnownFile& file) const;
   void Note(Containment finding);
-  /// Returns how many of the first files of `ours` are known to be contained in `theirs`, the files
-  /// on `node`. With `is_proof`, a result counts only if the containing files still exist.
-  /// Otherwise it also counts if they have been compacted since.
-  [[nodiscard]] std::size_t CountContained(const KnownFiles& ours, const std::string& node,
+  /// Returns how many of the first files of `ours`, the source's, are known to be contained in
+  /// `theirs`. With `is_proof`, a result counts only if all those files still exist. Otherwise it
+  /// also counts if they have been compacted since.
+  [[nodiscard]] std::size_t CountContained(const Pair& pair, const KnownFiles& ours,
                                            const KnownFiles& theirs, bool is_proof) const;
   /// Discards what is known about the node's copy. Call it before that copy is replaced.
   void Forget(const std::string& node);
