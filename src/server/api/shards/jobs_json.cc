@@ -210,7 +210,7 @@ boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& acti
   }
   if (const auto estimate = EstimateTransfers(job, transfers); estimate && !is_blocked) {
     out["bytes-per-second"] = estimate->bytes_per_second;
-    out["transfer-seconds-left"] = estimate->time_left.count();
+    if (estimate->time_left) out["transfer-seconds-left"] = estimate->time_left->count();
   }
   return out;
 }

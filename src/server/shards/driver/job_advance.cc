@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <cmath>
+
+#include "base/transfer_estimate.h"
 
 namespace almanac::server {
 namespace {
@@ -95,6 +98,38 @@ double ExpectedReads(const ReadingStep& reading, double shard_bytes,
          (shard_bytes + static_cast<double>(cost->second.shard_bytes));
 }
 
+/// The bytes that a job has yet to read.
+struct ReadsLeft {
+  double expected = 0;
+  /// The size of the shards that are being read again, and the bytes that steps have read beyond
+  /// the expected ones. Nothing shows when such a step will end.
+  double unforeseen = 0;
+
+  /// A few such steps do not spoil the estimate for a long job, and small shards spoil none.
+  [[nodiscard]] bool is_known() const {
+    constexpr double kNegligibleBytes = 16 << 20;
+    return unforeseen <= std::max(expected / 4, kNegligibleBytes);
+  }
+};
+
+ReadsLeft ReadsLeftOf(const model::ShardJob& job, const JobTransfers& transfers) {
+  ReadsLeft left;
+  job.ForEachUnfinished([&](std::size_t position, const model::ShardTask& task) {
+    for (const ReadingStep& reading : kReadingSteps) {
+      if (!HasReadsLeftIn(task, reading.step)) continue;
+      const double rest = ExpectedReads(reading, static_cast<double>(task.bytes), transfers) -
+                          BytesReadIn(reading.step, transfers, position);
+      (rest < 0 ? left.unforeseen : left.expected) += std::abs(rest);
+    }
+    const auto running = transfers.tasks.find(position);
+    if (running != transfers.tasks.end() && running->second.reads_again) {
+      left.unforeseen += static_cast<double>(task.bytes);
+    }
+    return false;
+  });
+  return left;
+}
+
 /// The work that a job's unfinished tasks have done, in percent of a task and of a byte.
 struct PartialWork {
   std::size_t running = 0;
@@ -148,6 +183,7 @@ std::optional<std::uint64_t> SecondsLeft(const model::ShardJob& job, WallTime no
   const model::JobProgress& progress = job.progress();
   const std::size_t succeeded = progress.finished - progress.failed - progress.cancelled;
   if (job.state != model::JobState::kRunning || succeeded == 0) return std::nullopt;
+  if (!ReadsLeftOf(job, transfers).is_known()) return std::nullopt;
   const auto real = [](auto number) { return static_cast<double>(number); };
   const PartialWork partial = PartialWorkOf(job, transfers);
   const double bytes_done = real(BytesDone(job));
@@ -159,19 +195,14 @@ std::optional<std::uint64_t> SecondsLeft(const model::ShardJob& job, WallTime no
   return static_cast<std::uint64_t>(std::max(elapsed.count() * (1 - done) / done, 0.0));
 }
 
-std::optional<TransferEstimate> EstimateTransfers(const model::ShardJob& job,
-                                                  const JobTransfers& transfers) {
+std::optional<JobRate> EstimateTransfers(const model::ShardJob& job,
+                                         const JobTransfers& transfers) {
   if (job.state != model::JobState::kRunning || !transfers.timer.has_rate()) return std::nullopt;
-  double left = 0;
-  job.ForEachUnfinished([&](std::size_t position, const model::ShardTask& task) {
-    for (const ReadingStep& reading : kReadingSteps) {
-      if (!HasReadsLeftIn(task, reading.step)) continue;
-      const double expected = ExpectedReads(reading, static_cast<double>(task.bytes), transfers);
-      left += std::max(expected - BytesReadIn(reading.step, transfers, position), 0.0);
-    }
-    return false;
-  });
-  return EstimateTransfer(transfers.timer.bytes(), transfers.timer.time(), left);
+  const ReadsLeft left = ReadsLeftOf(job, transfers);
+  const TransferEstimate estimate =
+      EstimateTransfer(transfers.timer.bytes(), transfers.timer.time(), left.expected);
+  return JobRate{estimate.bytes_per_second,
+                 left.is_known() ? std::optional(estimate.time_left) : std::nullopt};
 }
 
 }  // namespace almanac::server

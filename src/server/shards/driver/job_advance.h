@@ -7,12 +7,12 @@
 // Layer: server/shards. Pure.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 
 #include "base/clock.h"
-#include "base/transfer_estimate.h"
 #include "model/jobs/shard_jobs.h"
 #include "server/shards/driver/job_transfers.h"
 
@@ -34,9 +34,15 @@ struct JobAdvance {
 [[nodiscard]] std::optional<std::uint64_t> SecondsLeft(const model::ShardJob& job, WallTime now,
                                                        const JobTransfers& transfers = {});
 
-/// The job's average rate of reading, and the time for the reads that remain, without any waits.
+struct JobRate {
+  std::uint64_t bytes_per_second = 0;  ///< The job's average rate of reading.
+  /// The time for the reads that remain, without any waits. It is unknown while much of the job is
+  /// being read again, or has read more than expected. SecondsLeft() then returns nothing either.
+  std::optional<std::chrono::seconds> time_left;
+};
+
 /// Returns nothing unless the job is reading.
-[[nodiscard]] std::optional<TransferEstimate> EstimateTransfers(const model::ShardJob& job,
-                                                                const JobTransfers& transfers);
+[[nodiscard]] std::optional<JobRate> EstimateTransfers(const model::ShardJob& job,
+                                                       const JobTransfers& transfers);
 
 }  // namespace almanac::server

@@ -85,17 +85,47 @@ TEST(JobAdvance, BytesGiveAPercentageARateAndTheTimeLeft) {
       transfers.timer.Sample(transfers.bytes_read += rate, now += std::chrono::seconds(1));
     }
     transfers.tasks[0] = {TaskStep::kCopy, transfers.bytes_read};
-    return EstimateTransfers(job, transfers).value_or(TransferEstimate());
+    return EstimateTransfers(job, transfers).value_or(JobRate());
   };
   EXPECT_EQ(run(60, 0).bytes_per_second, 0U);
   EXPECT_EQ(run(5, 100).bytes_per_second, 100U) << "the wait does not count";
   EXPECT_EQ(AdvanceOf(job, transfers).percent, 22U);
-  EXPECT_EQ(run(0, 0).time_left.count(), 5 + 10 + 20);
+  EXPECT_EQ(run(0, 0).time_left, std::chrono::seconds(5 + 10 + 20));
   transfers.costs[TaskStep::kRetire] = {.shard_bytes = 3000, .bytes_read = 18000};
-  EXPECT_EQ(run(0, 0).time_left.count(), 5 + 10 + 50) << "earlier proofs have read more";
-  EXPECT_EQ(run(20, 100).time_left.count(), 10 + 50);
+  EXPECT_EQ(run(0, 0).time_left, std::chrono::seconds(5 + 10 + 50))
+      << "earlier proofs have read more";
+  EXPECT_EQ(run(20, 100).time_left, std::chrono::seconds(10 + 50));
   EXPECT_EQ(AdvanceOf(job, transfers).percent, 45U);
   EXPECT_EQ(run(5, 0).bytes_per_second, 0U);
+}
+
+TEST(JobAdvance, AJobThatReadsAgainOrTooMuchHasNoTimeLeft) {
+  constexpr std::uint64_t kBytes = 450'000'000;
+  const model::ShardTask running{.kind = model::TaskKind::kMove,
+                                 .destination = NodeId(2),
+                                 .bytes = kBytes,
+                                 .step = TaskStep::kCopy};
+  std::vector<model::Ref<model::ShardTask>> tasks;
+  tasks.emplace_back(running);
+  tasks.emplace_back(
+      model::ShardTask{.step = TaskStep::kFinished, .result = model::TaskResult::kDone});
+  JobTransfers transfers;
+  for (int second = 1; second <= 5; ++second) {
+    transfers.timer.Sample(transfers.bytes_read += 1000, Instant() + std::chrono::seconds(second));
+  }
+  const auto has_time_left = [&](JobTransfers::Task task) {
+    const model::ShardJob job{.tasks = model::ShardTasks::FromVector(tasks)};
+    transfers.tasks[0] = task;
+    const JobRate rate = EstimateTransfers(job, transfers).value_or(JobRate());
+    EXPECT_GT(rate.bytes_per_second, 0U);
+    EXPECT_EQ(SecondsLeft(job, WallTime{1}, transfers).has_value(), rate.time_left.has_value());
+    return rate.time_left.has_value();
+  };
+  EXPECT_TRUE(has_time_left({TaskStep::kCopy, kBytes / 2}));
+  EXPECT_FALSE(has_time_left({.step = TaskStep::kCopy, .position = kBytes, .reads_again = true}));
+  EXPECT_FALSE(has_time_left({TaskStep::kCopy, 18 * kBytes}));
+  for (int i = 0; i < 100; ++i) tasks.emplace_back(running);
+  EXPECT_TRUE(has_time_left({TaskStep::kCopy, 18 * kBytes})) << "one shard of many";
 }
 
 }  // namespace

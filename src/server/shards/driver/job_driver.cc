@@ -425,8 +425,10 @@ std::map<std::size_t, std::string> JobDriver::Activity(model::JobId id) const {
   for (auto entry = active_tasks_.lower_bound({id, 0});
        entry != active_tasks_.end() && entry->first.first == id; ++entry) {
     const std::uint64_t sent = entry->second->progress.bytes_uploaded;
-    activity.emplace(entry->first.second, entry->second->activity +
-                                              (sent > 0 ? ", " + FormatBytes(sent) + " sent" : ""));
+    activity.emplace(entry->first.second,
+                     entry->second->activity +
+                         (entry->second->ReadsAgain() ? ", reading again" : "") +
+                         (sent > 0 ? ", " + FormatBytes(sent) + " sent" : ""));
   }
   return activity;
 }

@@ -110,6 +110,10 @@ class JobDriver {
     [[nodiscard]] bool IsBlocked() const {
       return is_blocked && progress.bytes_read == 0 && progress.bytes_uploaded == 0;
     }
+    [[nodiscard]] bool ReadsAgain() const {
+      const std::uint64_t read = progress.bytes_read;
+      return progress.reads_again || (read > 0 && step_bytes.Repeats(read));
+    }
   };
   using ActiveTaskPtr = std::shared_ptr<ActiveTask>;
   struct DueTask {

@@ -24,6 +24,10 @@ class StepBytes {
   /// How many of the next `bytes` count as progress. After a single failure, all do. If attempts
   /// keep failing, only those count that no attempt has reached.
   [[nodiscard]] std::uint64_t CountNew(std::uint64_t bytes) const;
+  /// Whether a failed attempt had already come further than the next `bytes` will.
+  [[nodiscard]] bool Repeats(std::uint64_t bytes) const {
+    return failures_ > 0 && position_ + bytes < furthest_;
+  }
 
   void Add(std::uint64_t bytes) { position_ += bytes; }
   /// Notes that the last `bytes` were a finished upload, which later attempts do not repeat.
@@ -76,6 +80,7 @@ struct JobTransfers {
     model::TaskStep step = model::TaskStep::kQueued;
     std::uint64_t position = 0;  ///< See StepBytes.
     std::uint64_t uploaded = 0;  ///< By the upload that is running; 0 without one.
+    bool reads_again = false;
   };
 
   std::uint64_t bytes_read = 0;

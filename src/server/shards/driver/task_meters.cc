@@ -27,8 +27,9 @@ JobTransfers JobDriver::Transfers(model::JobId id) const {
     const std::uint64_t read = active.progress.bytes_read;
     transfers.bytes_read += read;
     transfers.new_bytes += active.step_bytes.CountNew(read);
-    transfers.tasks[entry->first.second] = {
-        active.metered_step, active.step_bytes.position() + read, active.progress.bytes_uploaded};
+    transfers.tasks[entry->first.second] = {active.metered_step,
+                                            active.step_bytes.position() + read,
+                                            active.progress.bytes_uploaded, active.ReadsAgain()};
     transfers.values_merged += active.progress.values_written;
     const Duration left = active.timed_wait_ends - now;
     if (left <= Duration::zero()) {
