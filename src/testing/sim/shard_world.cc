@@ -367,6 +367,10 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   Flush(*target, shard);
   const SimCopy theirs = target->copies.contains(shard) ? target->copies.at(shard) : SimCopy();
   if (theirs.is_unflushed) return {kDestinationUnflushed, pair.destination + " cannot flush"};
+  for (SimDataNode* read : {source, target}) {
+    if (options.mode == server::copies::Mode::kTail) break;  // It reads only the flushes.
+    slow.CompactDuringRead(*read, shard, ++last_number_, progress, clock_, random_, stop);
+  }
   PointSet lacking = Without(ours.points, theirs.points);
   server::copies::MergeReport report{.outcome = kDone, .missing = lacking.size()};
   report.is_explained = options.explains_missing && Without(lacking, theirs.deleted).empty();

@@ -24,10 +24,12 @@ class SlowMerges {
  public:
   /// All merges together write one value in this time. With 0, merges are not slow.
   Duration value_time{};
-  /// The chance that a round meets a compacted file, and the time that it needs to read one.
+  /// The chance that a round meets a compacted file, or that a node compacts a copy while it is
+  /// being read, and the time that it takes to read the new file.
   double compaction_chance = 0;
   Duration compacted_file_time{};
   unsigned rounds = 0;
+  unsigned compactions = 0;  ///< During reads.
 
   struct Merge {
     const server::copies::Pair& pair;
@@ -36,6 +38,21 @@ class SlowMerges {
   };
 
   void NoteRead(const server::copies::Pair& pair, Instant now) { ReadAt(pair) = now; }
+
+  /// Call it when a merge has read the copy. If the node compacts it meanwhile, it gets `version`,
+  /// so that the merge's result describes files that have gone. The merge then reads the new file.
+  void CompactDuringRead(SimDataNode& node, ShardId shard, std::uint64_t version,
+                         server::copies::Progress& progress, const Clock& clock, Random& random,
+                         const std::stop_token& stop) {
+    const auto copy = node.copies.find(shard);
+    if (compaction_chance == 0 || copy == node.copies.end()) return;
+    if (!random.Chance(compaction_chance / 2)) return;
+    ++compactions;
+    copy->second.version = version;
+    progress.reads_again = true;
+    static_cast<void>(datanode::PauseUnlessStopped(clock, compacted_file_time, stop));
+    progress.reads_again = false;
+  }
 
   /// Lets the time pass in which a merge writes `points`, which it has just read. If a round is
   /// outrun, this removes the unwritten points and returns false. The rule is that of RoundPace.
