@@ -16,9 +16,11 @@ from collections.abc import Callable, Iterator
 
 from move_bench import verdict
 from move_rig import DATABASE, GRACE_SECONDS, cpu_seconds, make_certificate, process_number, ten_times_a_second
+from reads_week import measure_week
 from verify_bench import metric
 
 import data_node  # isort: skip
+import lapse  # isort: skip
 import process_cluster as pc  # isort: skip
 
 #: A Monday, on which a weekly shard group begins.
@@ -108,6 +110,8 @@ class Row:
     has_writes: bool = False
     #: The shard is verified before and after the work.
     is_verified: bool = False
+    #: The work runs in the time lapse, which has its own size. The goal then also allows three times the written bytes.
+    is_lapse: bool = False
 
 
 ROWS = {
@@ -123,6 +127,9 @@ ROWS = {
     "move-verified": Row(move, (Replica(1), Replica(2)), 5.5, is_verified=True),
     "heal-verified": Row(heal, (Replica(1), Replica(2)), 3.5, is_verified=True),
     "backup-verified": Row(backup, (Replica(1), Replica(2)), 1.5, is_verified=True),
+    "heal-lapse": Row(heal, (Replica(1), Replica(2)), 4, is_lapse=True),
+    "move-lapse": Row(move, (Replica(1), Replica(2)), 13, is_lapse=True),
+    "backup-lapse": Row(backup, (Replica(1), Replica(2)), 8, is_lapse=True),
 }
 
 
@@ -139,12 +146,14 @@ def generate(bin_dir: str, root: str, series: int, replica: Replica) -> tuple[st
 
 @contextlib.contextmanager
 def started_site(options: argparse.Namespace, program: data_node.Program, copies: list[tuple[str, int]],
-                 verifies: bool) -> Iterator[Site]:
+                 row: Row) -> Iterator[Site]:
     """One meta server, which has not read the shard, and three data nodes with default settings."""
     with pc.Cluster(options.bin, 1) as cluster:
         server, files = cluster.nodes[0], make_certificate(cluster.root) if options.tls else None
         server.environment["INFLUXDB_SHARDS_MOVE_GRACE"] = f"{options.grace}s"
         server.environment["INFLUXDB_SHARDS_VERIFY_INTERVAL"] = "0s"
+        if row.is_lapse:
+            server.environment["INFLUXDB_SHARDS_MERGE_READ_RATE"] = str(lapse.READ_RATE)
         if files:
             server.settings = {"data-use-tls": True, "https-ca-certificate": files[0]}
         cluster.form()
@@ -160,9 +169,9 @@ def started_site(options: argparse.Namespace, program: data_node.Program, copies
             (site.shard,) = nodes[0].shards()
             for node, (directory, _) in zip(nodes, copies):
                 node.wipe_shard(site.shard)
-                install(node, site.shard, directory)
+                install(node, site.shard, directory, row.is_lapse)
             site.must("add-data", nodes[2].start().tcp)
-            if verifies:
+            if row.work is verify or row.is_verified:
                 server.stop()
                 del server.environment["INFLUXDB_SHARDS_VERIFY_INTERVAL"]
                 server.environment["INFLUXDB_SHARDS_VERIFY_RATE"] = "0"
@@ -172,10 +181,13 @@ def started_site(options: argparse.Namespace, program: data_node.Program, copies
                 node.kill()
 
 
-def install(node: data_node.DataNode, shard: int, directory: str) -> None:
+def install(node: data_node.DataNode, shard: int, directory: str, is_lapse: bool) -> None:
     """Gives the node links to the files. It builds its index from them when it starts."""
     node.stop()
-    shutil.copytree(directory, os.path.join(node.data_dir, DATABASE, "rp", str(shard)), copy_function=os.link)
+    home = os.path.join(node.data_dir, DATABASE, "rp", str(shard))
+    shutil.copytree(directory, home, copy_function=os.link)
+    if is_lapse:
+        lapse.exempt_from_compactions(home)
     node.start()
 
 
@@ -190,7 +202,17 @@ def late_writes(node: data_node.DataNode, times: list[int]) -> contextlib.Abstra
     return ten_times_a_second(write)
 
 
-def expect_complete(site: Site, values: int) -> None:
+def lapse_on(site: Site, row: Row) -> lapse.Lapse:
+    """The client writes through the owner that stays."""
+    def owners() -> list[data_node.DataNode]:
+        (shard,) = (shard for shard in site.cluster.nodes[0].get_json("/show-shards") if int(shard["id"]) == site.shard)
+        addresses = {owner["tcpAddr"] for owner in shard["owners"]}
+        return [node for node in site.nodes if node.tcp in addresses and node.alive()]
+
+    return lapse.Lapse(site.nodes[0 if row.work is heal else 1], DATABASE, site.shard, START, owners)
+
+
+def expect_complete(site: Site, values: int, lapse_points: int) -> None:
     for node in site.nodes:
         if node.alive() and site.shard in node.shards():
             # Each query counts a hundredth of the series, so that the node need not open all of them at once.
@@ -199,6 +221,8 @@ def expect_complete(site: Site, values: int) -> None:
                           for name, count in row.items() if name.startswith("count_"))
             if counted != values:
                 raise pc.ClusterError(f"{node.name} has {counted} of {values} values")
+            if (counted := node.count(DATABASE, lapse.MEASUREMENT, timeout=PATIENCE_SECONDS)) != lapse_points:
+                raise pc.ClusterError(f"{node.name} has {counted} of the lapse's {lapse_points} points")
 
 
 def measure(name: str, row: Row, site: Site) -> None:
@@ -209,32 +233,37 @@ def measure(name: str, row: Row, site: Site) -> None:
         server.start()
         verify(site)
 
-    def totals() -> list[float]:
-        return [sum(process_number(node, "io", "rchar") for node in nodes), sum(map(cpu_seconds, nodes)),
-                cpu_seconds(server) if server.alive() else 0, time.monotonic()]
+    client = lapse_on(site, row)
 
-    with late_writes(site.nodes[1], times) if row.has_writes else contextlib.nullcontext():
-        time.sleep(row.has_writes)
+    def totals() -> list[float]:
+        return [sum(process_number(node, "io", "rchar") for node in nodes) - client.received_bytes,
+                sum(map(cpu_seconds, nodes)), cpu_seconds(server) if server.alive() else 0, time.monotonic(),
+                client.written_bytes]
+
+    with contextlib.ExitStack() as load:
+        if row.has_writes or row.is_lapse:
+            load.enter_context(client if row.is_lapse else late_writes(site.nodes[1], times))
+            time.sleep(1)
         before = totals()
         if not server.alive():
             server.start()
         row.work(site)
         if row.is_verified and row.work is not backup:
             verify_again(site)
-        read, nodes_cpu, leader_cpu, seconds = (now - then for now, then in zip(totals(), before, strict=True))
-    peak = process_number(server, "status", "VmHWM") / 1024
+        read, nodes_cpu, leader_cpu, seconds, written = (now - then for now, then in zip(totals(), before, strict=True))
+    peak, goal = process_number(server, "status", "VmHWM") / 1024, round(row.goal + 3 * written / size, 2)
     print(f"{name:17}{size / 1e6:6.0f} MB {seconds:6.1f} s; CPU: leader {leader_cpu:5.1f} s, nodes {nodes_cpu:5.1f} s; "
-          f"peak {peak:3.0f} MB; read {read / size:5.2f}x; goals {MEMORY_GOAL_MB} MB and {row.goal}x:",
-          verdict(read / size <= row.goal and peak <= MEMORY_GOAL_MB), flush=True)
+          f"peak {peak:3.0f} MB; read {read / size:5.2f}x; goals {MEMORY_GOAL_MB} MB and {goal}x:",
+          verdict(read / size <= goal and peak <= MEMORY_GOAL_MB), flush=True)
     if row.work in (repair, move, heal):
-        expect_complete(site, site.values[0] + WRITTEN_SERIES * len(times))
+        expect_complete(site, site.values[0] + WRITTEN_SERIES * len(times), client.points)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench reads", description=__doc__)
     parser.add_argument("-bin", required=True, help=argparse.SUPPRESS)
     parser.add_argument("-megabytes", type=int, nargs="+", default=[139, 2048], help="of one replica")
-    parser.add_argument("-only", choices=ROWS, nargs="+", default=list(ROWS), metavar="ROW")
+    parser.add_argument("-only", choices=[*ROWS, "week"], nargs="+", default=[*ROWS, "week"], metavar="ROW")
     parser.add_argument("-tls", action="store_true", help="use TLS for port 8088")
     parser.add_argument("-index", choices=("inmem", "tsi1"), default="inmem")
     parser.add_argument("-grace", type=float, default=GRACE_SECONDS, help="move-grace, in seconds")
@@ -244,14 +273,17 @@ def main() -> None:
         sys.exit(f"{data_node.VARIABLE} is not set")
     # Tests limit a data node to one core.
     os.environ.setdefault("GOMAXPROCS", str(os.cpu_count()))
-    for megabytes in options.megabytes:
+    rows = [name for name in options.only if name in ROWS]
+    runs = [(size * 10**6, [name for name in rows if not ROWS[name].is_lapse]) for size in options.megabytes]
+    for size, names in [*runs, (lapse.OLD_BYTES, [name for name in rows if ROWS[name].is_lapse])]:
         # Beside the nodes' directories, which link to the files.
         with tempfile.TemporaryDirectory(dir=os.path.dirname(os.path.abspath(options.bin))) as root:
-            for name in options.only:
-                row, series = ROWS[name], megabytes * 10**6 // SERIES_BYTES
-                copies = [generate(options.bin, root, series, replica) for replica in row.replicas]
-                with started_site(options, program, copies, row.work is verify or row.is_verified) as site:
-                    measure(name, row, site)
+            for name in names:
+                copies = [generate(options.bin, root, size // SERIES_BYTES, replica) for replica in ROWS[name].replicas]
+                with started_site(options, program, copies, ROWS[name]) as site:
+                    measure(name, ROWS[name], site)
+    if "week" in options.only:
+        measure_week(options.bin, program, options.index, options.tls)
 
 
 if __name__ == "__main__":

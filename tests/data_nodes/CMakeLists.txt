@@ -92,6 +92,8 @@ almanac_scenario(real_nodes_busy_moves_test busy_moves_test 3600 "real-nodes;lon
 almanac_scenario(real_nodes_large_moves_test busy_moves_test 3600 "real-nodes;long" --nodes real LikeTenGigabytes)
 almanac_scenario(real_nodes_joining_test joining_test 1800 "real-nodes;long" --nodes real)
 almanac_scenario(real_nodes_thin_link_test thin_link_test 600 "real-nodes;long" --nodes real)
+# The fake does not compact by levels.
+almanac_scenario(real_nodes_lapse_test lapse_test 1800 "real-nodes;long" --nodes real)
 almanac_data_node_test(deletes_test 900 long)
 almanac_data_node_test(earlier_copies_test 400 long)
 almanac_data_node_test(hung_delete_test 1200 long)
