@@ -33,14 +33,18 @@ RetentionPolicySpec AutoCreatedPolicy(const Draft& draft) {
 
 }  // namespace
 
-// Creating a database that exists is no error, and still does what comes after: the autogen policy
-// may come back, or conflict.
+// Creating a database that exists is no error, and still adds the command's policy. Below the level
+// kCreates that includes autogen, which may so come back, become the default, or conflict.
 Outcome ApplyTo(Draft& draft, const CreateDatabase& command, const EntryContext& entry) {
   if (command.name.empty()) return Rejected(text::kDatabaseNameRequired);
   if (command.name.size() > limits::kNameBytesMax) return Rejected(text::kNameTooLong);
   if (Outcome free = CheckNotBeingRestored(draft, command.name); !free.ok()) return free;
   NamedList<Database>& databases = draft.state.databases;
   std::optional<Ordinal> place = databases.OrdinalOf(command.name);
+  if (place && !command.retention_policy &&
+      draft.internal.feature_level >= FeatureLevel::kCreates) {
+    return {};
+  }
   Database database;
   if (place) {
     database = *databases.Get(*place);

@@ -141,6 +141,9 @@ class Run:
         special = self.dev.for_step(self.h["name"], n) or {}
         if special.get("skip_rest"):
             raise Skip("from step %d on: %s" % (n, special.get("why", "deviation")))
+        if self.dev.active("create-keeps-database"):
+            step = self.keep_database(norm, step, exp, got_before)
+            cmd = step["cmd"]
         data = bytes.fromhex(step["hex"]) if step.get("raw") else wire.encode_command(norm.outgoing(cmd))
         if not step.get("raw") and not step.get("tokens") and data.hex() != step["hex"]:
             raise Difference("the recorded bytes do not match the recorded command")
@@ -195,6 +198,28 @@ class Run:
         if d:
             raise Difference("state: " + d)
         return exp, index + norm.base
+
+    def keep_database(self, norm: core.Normaliser, step: dict, exp: dict, got_before: dict) -> dict:
+        """A create without a policy must leave an existing database unchanged. Returns the step to run for `step`.
+
+        If the reference added autogen, a create that names this policy follows, so that all later steps still compare.
+        """
+        body = step["cmd"].get("body", {})
+        is_plain = step["cmd"]["name"] == "CreateDatabase" and "RetentionPolicy" not in body
+        if not is_plain or all(each["Name"] != body.get("Name") for each in exp["Databases"]):
+            return step
+        if not step["delta"]:
+            return {**step, "response": {"OK": False, "Index": step["index"]}}
+        status, _, answer = self.c.execute(bytes.fromhex(step["hex"]))
+        if status != 200 or "Error" in wire.decode_response(answer):
+            raise Difference("the create of an existing database failed: %d %r" % (status, answer[:200]))
+        raw = self.align(step["index"] - 1)
+        if changed := core.first_difference(got_before, norm.state(raw)[1]):
+            raise Difference("the create changed an existing database: " + changed)
+        norm.base = raw["Index"] - (step["index"] - 1)
+        (database,) = (each for each in core.apply_patch(exp, step["delta"])["Databases"] if each["Name"] == body["Name"])
+        command = wire.command("CreateDatabase", Name=body["Name"], RetentionPolicy=database["RetentionPolicies"][-1])
+        return {**step, "cmd": command, "hex": wire.encode_command(command).hex()}
 
     def tolerate(self, norm, exp, got):
         """Apply the tolerances that need both sides."""
