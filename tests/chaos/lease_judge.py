@@ -69,10 +69,12 @@ def check_tokens(known):
 
 
 def check_promises(known, duration):
-    """Who is granted a lease has at least half of it before them: a renewal changes nothing before that; and not more than
-    all of it."""
+    """A grant lasts a whole duration from its request, and no longer from its answer. An early renewal of
+    continuous_querier extends nothing, so half a duration is enough for that lease."""
+    def shortest(answer):
+        return duration / 2 if answer.name == "continuous_querier" else duration
     return ["granted for %.3f s from its request and %.3f s from its answer on: %r" % (a.until - a.sent, a.until - a.received, a)
-            for a in known if a.is_granted and not (a.sent + duration / 2 - TOLERANCE <= a.until
+            for a in known if a.is_granted and not (a.sent + shortest(a) - TOLERANCE <= a.until
                                                     <= a.received + duration + TOLERANCE)]
 
 

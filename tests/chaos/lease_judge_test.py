@@ -8,18 +8,19 @@ import lease_judge
 from lease_judge import Answer
 
 SECONDS = 10.0
+QUERIER = "continuous_querier"
 
 
 def granted(asker, sent, received, token, until=None):
-    return Answer("n", asker, sent, received, 200, asker, token, sent + SECONDS if until is None else until)
+    return Answer(QUERIER, asker, sent, received, 200, asker, token, sent + SECONDS if until is None else until)
 
 
 def refused(asker, owner, sent, received, token):
-    return Answer("n", asker, sent, received, 409, owner, token, received + 1)
+    return Answer(QUERIER, asker, sent, received, 409, owner, token, received + 1)
 
 
 def lost(asker, sent, received):
-    return Answer("n", asker, sent, received, 0)
+    return Answer(QUERIER, asker, sent, received, 0)
 
 
 class LeaseJudge(unittest.TestCase):
@@ -62,13 +63,16 @@ class LeaseJudge(unittest.TestCase):
         self.assert_wrong("granted for 4.000 s", granted(1, 0, 1, 5, 4))
         self.assert_wrong("11.500 s from its answer", granted(1, 0, 1, 5, 12.5))
 
+    def test_any_other_lease_lasts_a_whole_duration_from_each_request(self):
+        self.assert_wrong("granted for 9.000 s", Answer("other", 1, 1, 2, 200, 1, 5, 10))
+
     def test_a_renewal_under_another_token(self):
         self.assert_wrong("renewed under another token than 5", granted(1, 0, 1, 5), granted(1, 3, 4, 6))
         self.assertEqual([], self.judge(granted(1, 0, 1, 5), granted(1, 11, 12, 6)))
 
     def test_refused_to_its_own_holder(self):
         self.assert_wrong("but 1 holds it", refused(1, 1, 0, 1, 5))
-        self.assert_wrong("but 2 holds it", Answer("n", 1, 0, 1, 200, 2, 5, 10))
+        self.assert_wrong("but 2 holds it", Answer(QUERIER, 1, 0, 1, 200, 2, 5, 10))
 
 
 if __name__ == "__main__":

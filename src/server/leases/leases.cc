@@ -21,7 +21,9 @@ bool IsShownAsYoung(const model::Lease& lease, WallTime wall_now) {
   return left > lease.duration / 2 && left <= lease.duration;
 }
 
-/// What needs no entry: a refusal, and a renewal that comes early.
+/// What needs no entry: a refusal, and an early renewal of the lease for continuous queries, which
+/// permits only one run. The holder of any other lease relies on a whole duration from each grant,
+/// and a new leader knows only the renewals in the log.
 std::optional<LeaseAnswer> FromMemory(const store::View& view, std::int64_t now, WallTime wall_now,
                                       std::string_view name, NodeId owner) {
   const model::Lease* lease = model::FindLease(*view.cluster->private_state().leases, name);
@@ -29,7 +31,8 @@ std::optional<LeaseAnswer> FromMemory(const store::View& view, std::int64_t now,
   if (lease->owner != owner) return LeaseAnswer{false, *lease};
   const std::int64_t left = lease->expires_at - now;
   const bool is_young = left > lease->duration / 2 && IsShownAsYoung(*lease, wall_now);
-  if (!is_young && !PLANTED(LeaseNeverRenewed)) return std::nullopt;
+  const bool needs_entry = name != model::kContinuousQuerier || !is_young;
+  if (needs_entry && !PLANTED(LeaseNeverRenewed)) return std::nullopt;
   return LeaseAnswer{true, *lease};
 }
 

@@ -4,8 +4,8 @@
 // Leases as the leader gives them: by entries where something changes, from memory where nothing
 // does.
 //
-// Layer: server/leases. A refusal, and a renewal in the first half of a lease, cost no log entry
-// (contracts 27). The lease for continuous queries also follows querier_rule.h.
+// Layer: server/leases. A refusal costs no log entry (contracts 27), nor does a renewal in the
+// first half of the lease for continuous queries. That lease also follows querier_rule.h.
 #pragma once
 
 #include <atomic>

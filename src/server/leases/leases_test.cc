@@ -90,14 +90,31 @@ TEST_F(LeasesTest, GrantsToOneAtATime) {
   EXPECT_EQ(Applied(), before) << "a refusal costs no entry";
 }
 
-TEST_F(LeasesTest, RenewsByAnEntryOnlyInTheLastHalf) {
-  const LeaseAnswer first = MustAcquire("cq", 4);
+TEST_F(LeasesTest, AnEarlyRenewalLastsAWholeDurationAlsoUnderANewLeader) {
+  for (const bool has_election : {false, true}) {
+    const std::string name = has_election ? "elected" : "steady";
+    const LeaseAnswer first = MustAcquire(name, 4);
+    clock_.Advance(seconds(20));
+    EXPECT_EQ(MustAcquire(name, 4).lease.token, first.lease.token);
+    if (has_election) {
+      consensus_->LoseLeadership();
+      consensus_->BecomeLeader();
+    }
+    clock_.Advance(seconds(59));
+    EXPECT_FALSE(MustAcquire(name, 5).is_granted) << name;
+    clock_.Advance(seconds(1));
+    EXPECT_TRUE(MustAcquire(name, 5).is_granted) << name;
+  }
+}
+
+TEST_F(LeasesTest, RenewsTheQueriersLeaseByAnEntryOnlyInTheLastHalf) {
+  const LeaseAnswer first = MustAcquire("continuous_querier", 4);
   const LogIndex before = Applied();
   clock_.Advance(seconds(29));
-  EXPECT_EQ(MustAcquire("cq", 4).lease, first.lease);
+  EXPECT_EQ(MustAcquire("continuous_querier", 4).lease, first.lease);
   EXPECT_EQ(Applied(), before);
   clock_.Advance(seconds(2));
-  const LeaseAnswer renewed = MustAcquire("cq", 4);
+  const LeaseAnswer renewed = MustAcquire("continuous_querier", 4);
   EXPECT_EQ(Applied(), before.Next());
   EXPECT_EQ(renewed.lease.token, first.lease.token);
   EXPECT_EQ(renewed.lease.expires_at - first.lease.expires_at, Duration(seconds(31)).count());
@@ -119,19 +136,19 @@ TEST_F(LeasesTest, TheWallClockMovesNothing) {
 }
 
 TEST_F(LeasesTest, ANewLeaderShowsNoExpirationThatIsNearOrPast) {
-  const LeaseAnswer first = MustAcquire("cq", 4);
+  const LeaseAnswer first = MustAcquire("continuous_querier", 4);
   clock_.Advance(seconds(50));
   consensus_->LoseLeadership();
   consensus_
       ->BecomeLeader();  // Cluster time goes on from the last entry: the lease is young again.
-  const LeaseAnswer renewed = MustAcquire("cq", 4);
+  const LeaseAnswer renewed = MustAcquire("continuous_querier", 4);
   EXPECT_TRUE(renewed.is_granted);
   EXPECT_EQ(renewed.lease.token, first.lease.token);
   EXPECT_EQ(renewed.lease.expires_wall - clock_.WallNow().unix_nanos,
             Duration(seconds(60)).count());
   const LogIndex before = Applied();
   clock_.Advance(seconds(29));
-  EXPECT_EQ(MustAcquire("cq", 4).lease, renewed.lease);
+  EXPECT_EQ(MustAcquire("continuous_querier", 4).lease, renewed.lease);
   EXPECT_EQ(Applied(), before);
 }
 

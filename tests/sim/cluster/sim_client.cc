@@ -199,9 +199,8 @@ void SimClient::LeaseStep() {
   const auto lease = client_->AcquireLease(name);
   if (!lease || !lease->granted || self == NodeId() || age_ != cluster_.history.age()) return;
   ++grants_;
-  // What is answered from memory has half of the lease left at least.
   cluster_.history.OnLeaseGranted(name, self, lease->fencing_token,
-                                  asked + options_.lease_duration / 2);
+                                  asked + options_.lease_duration);
 }
 
 }  // namespace almanac::testing::sim
