@@ -278,6 +278,8 @@ class LoneMember(unittest.TestCase):
             lone, dead = cluster.nodes[0], cluster.nodes[1:]
             began = time.monotonic()
             lone.start()
+            status, headers, _ = pc.request(lone.http, "GET", "/?index=0&wait=500", timeout=STALE_AFTER + 10)
+            self.assertEqual((status, headers.get("Almanac-Stale")), (204, "true"))
             status, headers, body = pc.request(lone.http, "GET", "/?index=0", timeout=STALE_AFTER + 10)
             took = time.monotonic() - began
             self.assertEqual(status, 200, body)

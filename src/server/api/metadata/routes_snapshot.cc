@@ -209,7 +209,7 @@ void AskTheLeader(const CallPtr& call, MetaIndex seen, MetaIndex before) {
 
 /// On a member that has just started: waits until it may answer. `seen` is an Index from before
 /// that: what this node has once it has caught up is as new as that, or another history.
-void AnswerWhenReadable(const CallPtr& call, MetaIndex seen) {
+void AnswerWhenReadable(const CallPtr& call, MetaIndex seen, Deadline until) {
   const ApiContext& context = call->context();
   // Before the look at what this node is: a state that is emptied meanwhile is not the one
   // answered.
@@ -236,12 +236,22 @@ void AnswerWhenReadable(const CallPtr& call, MetaIndex seen) {
       break;
   }
   FirstReads& reads = context.reads.first_reads;
-  const auto ticket = reads.Park(call->exchange().loop(), [call, seen](const Status& status) {
-    if (status) return AnswerWhenReadable(call, seen);
+  http::Loop& loop = call->exchange().loop();
+  const auto is_parked = std::make_shared<bool>(true);  // Confined to the loop.
+  const auto ticket = reads.Park(loop, [call, seen, until, is_parked](const Status& status) {
+    if (!std::exchange(*is_parked, false)) return;
+    if (status) return AnswerWhenReadable(call, seen, until);
     // As a poll that is held when the server stops; else the caller is to ask another server.
     call->Fail(status.error().code == ErrorCode::kClosed ? 500 : 503, status.error().message);
   });
   call->exchange().OnDisconnect([ticket, &reads] { reads.Forget(ticket); });
+  if (until == Deadline::max()) return;
+  loop.PostAfter(until - context.clock.Now(), [weak = std::weak_ptr(call), is_parked, ticket] {
+    const CallPtr waiting = weak.lock();
+    if (waiting == nullptr || !std::exchange(*is_parked, false)) return;
+    waiting->context().reads.first_reads.Forget(ticket);
+    AnswerUnchanged(waiting);
+  });
 }
 
 void Unreadable(const CallPtr& call, const std::string& parameter) {
@@ -260,7 +270,7 @@ void AnswerFrom(const CallPtr& call, MetaIndex seen, Read read, Deadline until) 
     call->Fail(500, kRemovedFromCluster);
   } else if (seen < have) {
     if (seen == MetaIndex() && read == Read::kCommitted) {
-      AnswerWhenReadable(call, seen);
+      AnswerWhenReadable(call, seen, until);
     } else {
       Answer(call, *view);
     }
