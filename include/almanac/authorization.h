@@ -25,7 +25,8 @@ struct RequiredPrivilege {
 struct StatementNeeds {
   std::string text;  ///< As errors quote it; without passwords.
   std::vector<RequiredPrivilege> privileges;
-  /// CREATE USER .. WITH ALL PRIVILEGES: the only one allowed while there are no users.
+  /// CREATE USER .. WITH ALL PRIVILEGES. While there are no users, a query must begin with it; as
+  /// in InfluxDB, its other statements are then not checked.
   bool creates_admin_user = false;
 };
 

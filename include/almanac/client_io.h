@@ -24,6 +24,8 @@ class SharedConnections;
 class ClientIo {
  public:
   /// `tls` goes for all clients that share it: the verification options of their own are not used.
+  /// Each client still needs its own tls.enabled. If only `tls` has that, a client with credentials
+  /// is kInvalid, and any other one uses plain HTTP.
   [[nodiscard]] static Expected<std::shared_ptr<ClientIo>> Create(const TlsOptions& tls = {});
   /// For this library's own use.
   explicit ClientIo(std::shared_ptr<client::SharedConnections> connections);

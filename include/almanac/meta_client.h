@@ -32,7 +32,7 @@ struct RetentionPolicySpec {
   std::string name;                                              ///< "" is "autogen".
   std::optional<std::chrono::nanoseconds> duration;              ///< 0 keeps for ever; else >= 1 h.
   std::optional<std::chrono::nanoseconds> shard_group_duration;  ///< 0: derived from duration.
-  std::optional<std::uint32_t> replica_n;
+  std::optional<std::uint32_t> replica_n;  ///< The default is 1, however many data nodes exist.
 };
 
 /// A change of a policy; what is unset stays.
@@ -105,6 +105,8 @@ struct Freshness {
 /// What metadata() returns never goes back: a lower index comes only with another group, which
 /// Freshness::resets counts. If the servers lose changes that this client has seen, its calls fail
 /// with kInternal and the cause; Open() drops such changes from the saved metadata.
+///
+/// In a child after fork(), every call of an inherited client that can fail returns kClosed.
 class MetaClient {
  public:
   /// Checks the options; no input or output yet. kInvalid names what is wrong.
@@ -121,8 +123,9 @@ class MetaClient {
   /// for SetMetaServers().
   ///
   /// kUnavailable: no server gave its metadata and nothing was saved, or the machine has no thread
-  /// left for the client. kUnauthorized: those that answered don't accept us. kInternal: the
-  /// directory can't be used. kRejected: open already. After a failure it may be tried again.
+  /// left for the client. kTimeout: instead of that if all servers were silent, or another Open()
+  /// is still running. kUnauthorized: those that answered don't accept us. kInternal: the directory
+  /// can't be used. kRejected: open already. It may be tried again, except after kClosed.
   [[nodiscard]] Expected<void> Open(Timeout timeout = {});
 
   /// Ends all calls under way with kClosed (kUnknownOutcome where a command may have been applied,
@@ -193,10 +196,11 @@ class MetaClient {
   /// The JSON of GET /show-cluster, as it came.
   [[nodiscard]] Expected<std::string> ShowCluster(Timeout timeout = {});
   /// Takes or renews a lease for node_id(). That somebody else has it is no error: see granted.
-  /// After kUnknownOutcome this node may have it; asking again is safe. It lasts for the servers'
-  /// lease-duration (a minute by default) from some time during the call on: whoever holds it
-  /// renews it by a third of that, and stops working when that time is over since the last call
-  /// began.
+  /// After kUnknownOutcome this node may have it; asking again is safe. Each grant lasts at least
+  /// the servers' lease-duration (a minute by default) from the start of its call, and can last
+  /// longer after an election. The holder renews it after a third of that, and stops working when
+  /// that time is over since the last granted call began. The exception is "continuous_querier":
+  /// a grant of it permits one run of the continuous queries.
   [[nodiscard]] Expected<Lease> AcquireLease(std::string_view name, Timeout timeout = {});
 
   // Nodes.
@@ -208,12 +212,13 @@ class MetaClient {
                                               std::string tcp_address, Timeout timeout = {});
   [[nodiscard]] Expected<void> DeleteDataNode(std::uint64_t id, Timeout timeout = {});
 
-  /// Brings the server at `http_address` into the Raft group and into the metadata.
+  /// Brings the server at `http_address` into the Raft group and into the metadata. kRejected also
+  /// if the cluster cannot connect to it; unlike other rejections, that one ends when it runs.
   [[nodiscard]] Expected<Held<NodeView>> JoinMetaNode(const std::string& http_address,
                                                       Timeout timeout = {});
   /// Takes the member with this HTTP address out of the Raft group and out of the metadata.
   /// `force`: although it doesn't answer. kRejected says why it may not go; after kUnknownOutcome
-  /// the removal may go on by itself, and asking again is safe.
+  /// the removal may go on by itself, and asking again is safe. It also works before Open().
   [[nodiscard]] Expected<RemovedMetaNode> RemoveMetaNode(const std::string& http_address,
                                                          bool force = false, Timeout timeout = {});
   /// The same by the node's id; a meta node that is no Raft member is only taken out of the
@@ -235,12 +240,17 @@ class MetaClient {
   [[nodiscard]] Expected<void> RemovePeer(std::optional<std::uint64_t> id, std::string address,
                                           Timeout timeout = {});
 
-  // Databases and retention policies. "database not found: db" and the like are kNotFound.
+  // Databases and retention policies. "database not found: db" and the like are kNotFound. A create
+  // also returns that if another client has dropped its result at once.
 
-  /// Already there: no command is sent.
+  /// If the copy here has the database, the leader confirms that, and no command is sent. Without a
+  /// confirmation after two seconds, or half of the timeout if that is less, the call succeeds from
+  /// the copy, which may be out of date. From feature level 12 on, an existing database never
+  /// changes.
   [[nodiscard]] Expected<Held<DatabaseView>> CreateDatabase(std::string name, Timeout timeout = {});
   /// With this policy as the default. kRejected: "retention policy conflicts with an existing
-  /// policy".
+  /// policy"; kUnavailable if no leader confirms that. It may not notice the policy of a concurrent
+  /// create, and then replaces that one as the default.
   [[nodiscard]] Expected<Held<DatabaseView>> CreateDatabaseWithRetentionPolicy(
       std::string name, const RetentionPolicySpec& spec, Timeout timeout = {});
   /// Of an unknown one: success.
@@ -254,6 +264,7 @@ class MetaClient {
                                                      bool make_default, Timeout timeout = {});
   [[nodiscard]] Expected<void> SetDefaultRetentionPolicy(std::string database, std::string name,
                                                          Timeout timeout = {});
+  /// Of an unknown policy or database: success.
   [[nodiscard]] Expected<void> DropRetentionPolicy(std::string database, std::string name,
                                                    Timeout timeout = {});
 
@@ -286,6 +297,7 @@ class MetaClient {
 
   [[nodiscard]] Expected<void> CreateContinuousQuery(std::string database, std::string name,
                                                      std::string query, Timeout timeout = {});
+  /// Of an unknown query or database: success.
   [[nodiscard]] Expected<void> DropContinuousQuery(std::string database, std::string name,
                                                    Timeout timeout = {});
   [[nodiscard]] Expected<void> CreateSubscription(SubscriptionSpec spec, Timeout timeout = {});
@@ -296,13 +308,15 @@ class MetaClient {
 
   /// An identical user (same password, same `admin`) is returned as it is, else kExists. kInvalid:
   /// longer than 72 bytes. Takes tens of milliseconds, for the hash. A client that is a user itself
-  /// sees no hashes, and gets kExists for an identical user, too.
+  /// sees no hashes, and gets kExists for an identical user, too. The leader confirms an existing
+  /// user as in CreateDatabase(); without that, a success stays one, and kExists is kUnavailable.
   [[nodiscard]] Expected<Held<UserView>> CreateUser(std::string name, std::string_view password,
                                                     bool admin, Timeout timeout = {});
   [[nodiscard]] Expected<void> UpdateUser(std::string name, std::string_view password,
                                           Timeout timeout = {});
   [[nodiscard]] Expected<void> DropUser(std::string name, Timeout timeout = {});
-  /// Replaces what the user may do with this database.
+  /// Replaces the user's own privilege on this database. What a role or a cluster-wide permission
+  /// grants stays; kRejected if the call could only take that away.
   [[nodiscard]] Expected<void> SetPrivilege(std::string username, std::string database,
                                             Privilege privilege, Timeout timeout = {});
   [[nodiscard]] Expected<void> SetAdminPrivilege(std::string username, bool admin,
@@ -313,6 +327,8 @@ class MetaClient {
                                                       std::string_view password);
 
   /// Replaces all metadata by an encoded Data message (Metadata::Encode()). kInvalid: it is none.
+  /// A user in both versions whose account was changed through /user or /role, as influxd-ctl
+  /// does, keeps its current password, admin flag and privileges.
   [[nodiscard]] Expected<void> SetData(std::string_view encoded, Timeout timeout = {});
 
  private:

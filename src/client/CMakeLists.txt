@@ -4,7 +4,7 @@
 # libalmanac: the metadata client. Its interface is include/almanac alone.
 add_library(almanac STATIC
   cache/auth_cache.cc api/authorization.cc rpc/authorization_header.cc client_errors.cc rpc/command_runner.cc core.cc
-  json_answers.cc api/logging.cc api/meta_client.cc api/meta_client_databases.cc api/meta_client_nodes.cc
+  json_answers.cc options.cc api/logging.cc api/meta_client.cc api/meta_client_databases.cc api/meta_client_nodes.cc
   api/meta_client_servers.cc api/meta_client_shards.cc api/meta_client_users.cc api/metadata.cc
   api/metadata_views.cc cache/delta_sync.cc cache/poller.cc rpc/router.cc rpc/contacts.cc rpc/cluster_choice.cc
   cache/saved_state.cc rpc/server_list.cc rpc/session.cc rpc/shared_connections.cc cache/snapshot_answer.cc cache/snapshot_cell.cc)

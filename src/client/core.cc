@@ -7,15 +7,12 @@
 #include <system_error>
 #include <utility>
 
-#include "almanac/client_io.h"
 #include "base/check.h"
 #include "base/log.h"
-#include "base/os/posix_file_system.h"
 #include "client/cache/snapshot_answer.h"
 #include "client/client_errors.h"
 #include "client/json_answers.h"
 #include "client/rpc/cluster_choice.h"
-#include "client/rpc/shared_connections.h"
 #include "http/url.h"
 
 namespace almanac::client {
@@ -24,8 +21,8 @@ namespace {
 /// Between two writes of what is saved: each costs an fsync.
 constexpr std::chrono::seconds kSaveInterval{1};
 constexpr std::chrono::milliseconds kOpenLook{10};
-/// How long silent servers may delay a call that the cache can answer.
-constexpr std::chrono::milliseconds kCacheCheckPatience{500};
+/// How long a missing leader may delay a call that the cache can answer. It covers an election.
+constexpr std::chrono::seconds kConfirmationPatience{2};
 
 Ask SnapshotAsk(std::string target, Deadline deadline) {
   Ask ask;
@@ -37,42 +34,6 @@ Ask SnapshotAsk(std::string target, Deadline deadline) {
 }
 
 }  // namespace
-
-http::ClientOptions HttpOptions(const TlsOptions& tls) {
-  http::ClientOptions options;
-  options.name = "almanac-http";
-  options.tls.insecure = tls.insecure;
-  options.tls.ca_file = tls.ca_file;
-  return options;
-}
-
-Result<Effects> MachineEffects(const MetaClientOptions& options) {
-  Effects effects;
-  const auto clock = std::make_shared<const SystemClock>();
-  if (options.io != nullptr) {
-    effects.transport = std::make_unique<SharedTransport>(options.io->connections());
-  } else {
-    auto client = http::Client::Create(*clock, HttpOptions(options.tls));
-    if (!client) return tl::unexpected(client.error());
-    effects.transport = std::make_unique<HttpTransport>(std::move(*client));
-  }
-  effects.clock = clock;
-  effects.random = std::make_shared<SystemRandom>();
-  effects.files = std::make_shared<PosixFileSystem>();
-  return effects;
-}
-
-Status CheckOptions(const MetaClientOptions& options) {
-  for (const std::string& server : options.servers) {
-    if (const auto address = http::ParseHostPort(server); !address) {
-      return Annotate(address.error(), "servers");
-    }
-  }
-  if (options.call_timeout <= std::chrono::nanoseconds::zero()) {
-    return Fail(ErrorCode::kInvalid, "call_timeout must be positive");
-  }
-  return {};
-}
 
 Core::Core(MetaClientOptions options, Effects effects)
     : options_(std::move(options)),
@@ -95,6 +56,7 @@ Core::Core(MetaClientOptions options, Effects effects)
 Core::~Core() { Close(); }
 
 Expected<void> Core::Open(Timeout timeout) {
+  if (auto usable = CheckNotClosed(); !usable) return usable;
   const Deadline deadline = DeadlineOf(timeout);
   // Whoever has it may take all of a longer deadline.
   std::unique_lock life(life_mutex_, std::defer_lock);
@@ -359,26 +321,35 @@ void Core::Close() {
   saved_.reset();
 }
 
-Expected<void> Core::CheckOpen() const {
-  switch (state_.load()) {
-    case State::kOpen:
-      if (!closing_.is_closed()) return cell_.CheckNoRollback();
-      return ClosedError();
-    case State::kNew:
-      return ClientError{ClientErrorCode::kClosed, "meta client not open"};
-    case State::kClosed:
-      break;
+Expected<void> Core::CheckNotClosed() const {
+  // No thread follows the changes in a child, so its cache would be out of date for ever.
+  if (is_inherited()) {
+    return ClientError{
+        ClientErrorCode::kClosed,
+        "the meta client belongs to the parent process; create another after fork()"};
   }
-  return ClosedError();
+  if (closing_.is_closed()) return ClosedError();
+  return {};
 }
 
-Expected<void> Core::CheckCache(Deadline deadline) {
-  if (CheckOpen() && servers_.KnowsGroup() &&
-      (poller_.has_lost_contact() || !cell_.last_contact())) {
-    const Instant now = clock().Now();
-    (void)SyncWithLeader(now + std::min<Duration>((deadline - now) / 2, kCacheCheckPatience), 1);
-  }
-  return CheckOpen();
+Expected<void> Core::CheckOpen() const {
+  if (auto usable = CheckNotClosed(); !usable) return usable;
+  if (state_ == State::kNew) return ClientError{ClientErrorCode::kClosed, "meta client not open"};
+  return cell_.CheckNoRollback();
+}
+
+Deadline Core::BriefDeadline(Deadline deadline) const {
+  const Instant now = clock().Now();
+  return now + std::min<Duration>((deadline - now) / 2, kConfirmationPatience);
+}
+
+Expected<void> Core::ConfirmCache(Deadline deadline) {
+  if (auto open = CheckOpen(); !open || !servers_.KnowsGroup()) return open;
+  const auto synced = SyncWithLeader(deadline);
+  if (auto open = CheckOpen(); !open || synced) return open;
+  if (synced.error().code == ClientErrorCode::kUnauthorized) return synced.error();
+  return ClientError{ClientErrorCode::kUnavailable,
+                     "no leader has confirmed the local cache: " + synced.error().message};
 }
 
 Expected<Metadata> Core::Execute(const model::Command& command, Deadline deadline) {
@@ -389,7 +360,7 @@ Expected<Metadata> Core::Execute(const model::Command& command, Deadline deadlin
 }
 
 Expected<Answer> Core::Request(const Ask& ask) {
-  if (closing_.is_closed()) return ClosedError();
+  if (auto usable = CheckNotClosed(); !usable) return usable.error();
   return router_.Send(ask);
 }
 
@@ -452,7 +423,7 @@ Expected<Metadata> Core::Await(const std::function<bool(const model::Cluster&)>&
 
 Freshness Core::freshness() const {
   Freshness freshness;
-  freshness.is_open = state_.load() == State::kOpen;
+  freshness.is_open = state_.load() == State::kOpen && !is_inherited();
   freshness.is_marked_stale = poller_.is_marked_stale();
   freshness.resets = cell_.resets();
   freshness.deltas = deltas_.deltas();

@@ -77,12 +77,16 @@ class Core {
     const Timeout usual(options_.call_timeout);  // As a Timeout it is never too long to be added.
     return clock().Now() + timeout.Or(usual.Or({}));
   }
-  /// kClosed unless the client is open; kInternal while the cache has changes that the servers
-  /// lost.
+  /// kClosed unless the client is open in this process; kInternal while the cache has changes that
+  /// the servers lost.
   [[nodiscard]] Expected<void> CheckOpen() const;
-  /// The same, for a call that may report success from the cache alone. If the polls have lost
-  /// contact, it first tries briefly to ask the leader.
-  [[nodiscard]] Expected<void> CheckCache(Deadline deadline);
+  /// The same, but a client that was never opened passes. Takes no lock.
+  [[nodiscard]] Expected<void> CheckNotClosed() const;
+  /// Brings the cache up to the leader's state, before a call answers from it. kUnavailable if no
+  /// leader has confirmed it by `deadline`. The reference's servers cannot, so their cache passes.
+  [[nodiscard]] Expected<void> ConfirmCache(Deadline deadline);
+  /// The deadline for that, in a call that can also end without a leader.
+  [[nodiscard]] Deadline BriefDeadline(Deadline deadline) const;
 
   /// The version in which the command shows.
   [[nodiscard]] Expected<Metadata> Execute(const model::Command& command, Deadline deadline);

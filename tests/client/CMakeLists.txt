@@ -20,6 +20,8 @@ endfunction()
 almanac_client_test(client_faults_test 300 faults_test.cc)
 almanac_client_test(client_exactly_once_test 600 exactly_once_test.cc)
 almanac_client_test(client_acceptance_test 300 acceptance_test.cc)
+almanac_client_test(client_promises_test 300 promises_test.cc)
+almanac_client_test(client_sequential_model_test 600 sequential_model_test.cc)
 almanac_client_test(client_many_clients_test 900 many_clients_test.cc)
 set_tests_properties(client_many_clients_test PROPERTIES RUN_SERIAL ON LABELS "client;long")
 # `./dev bench follower` runs it at length.

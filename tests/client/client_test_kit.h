@@ -29,6 +29,12 @@ template <typename T>
          << Name(result.error().code) << ": " << result.error().message;
 }
 
+/// "ok", or the name of the error's code.
+template <typename T>
+std::string CodeOf(const Expected<T>& result) {
+  return result ? "ok" : std::string(Name(result.error().code));
+}
+
 inline std::unique_ptr<MetaClient> NewClient(std::vector<std::string> servers,
                                              Duration call_timeout = std::chrono::seconds(10)) {
   MetaClientOptions options;

@@ -72,12 +72,14 @@ std::optional<std::int64_t> Count(std::optional<std::chrono::nanoseconds> span) 
 
 Expected<Held<DatabaseView>> MetaClient::CreateDatabase(std::string name, Timeout timeout) {
   const Deadline deadline = core_->DeadlineOf(timeout);
-  const auto usable =
-      metadata().FindDatabase(name) ? core_->CheckCache(deadline) : core_->CheckOpen();
-  if (!usable) return usable.error();
-  Metadata now = metadata();
-  if (const DatabaseView view = now.FindDatabase(name)) {
-    return Held<DatabaseView>{std::move(now), view};
+  if (auto open = core_->CheckOpen(); !open) return open.error();
+  if (metadata().FindDatabase(name)) {
+    // Programs create their databases at each start, also without a quorum.
+    const auto confirmed = core_->ConfirmCache(core_->BriefDeadline(deadline));
+    if (!confirmed && confirmed.error().code != ClientErrorCode::kUnavailable) {
+      return confirmed.error();
+    }
+    if (auto existing = HoldDatabase(metadata(), name)) return existing;
   }
   return HoldDatabase(core_->Execute(model::CreateDatabase{name, std::nullopt}, deadline), name);
 }
@@ -88,11 +90,17 @@ Expected<Held<DatabaseView>> MetaClient::CreateDatabaseWithRetentionPolicy(
   if (auto open = core_->CheckOpen(); !open) return open.error();
   if (auto checked = CheckDuration(spec); !checked) return checked.error();
   const model::RetentionPolicySpec policy = ToModel(spec);
-  const Metadata now = metadata();
-  if (const DatabaseView view = now.FindDatabase(name);
-      view && Conflicts(spec, policy.name, view)) {
-    return client::Refusal(model::text::kPolicyConflicts);
-  }
+  const auto has_conflict = [&] {
+    const Metadata now = metadata();
+    const DatabaseView view = now.FindDatabase(name);
+    return view && Conflicts(spec, policy.name, view);
+  };
+  // The servers accept a new default policy for an existing database, so the absence of a conflict
+  // needs the leader's confirmation too.
+  const auto confirmed =
+      core_->ConfirmCache(has_conflict() ? core_->BriefDeadline(deadline) : deadline);
+  if (!confirmed) return confirmed.error();
+  if (has_conflict()) return client::Refusal(model::text::kPolicyConflicts);
   return HoldDatabase(core_->Execute(model::CreateDatabase{name, policy}, deadline), name);
 }
 
@@ -126,6 +134,7 @@ Expected<void> MetaClient::UpdateRetentionPolicy(std::string database, std::stri
 
 Expected<void> MetaClient::SetDefaultRetentionPolicy(std::string database, std::string name,
                                                      Timeout timeout) {
+  if (auto open = core_->CheckOpen(); !open) return open;
   if (core_->has_foreign_servers()) {
     // They have no such command, and never start again once they were sent it.
     return UpdateRetentionPolicy(std::move(database), std::move(name), {}, true, timeout);

@@ -160,6 +160,7 @@ Expected<Held<NodeView>> MetaClient::JoinMetaNode(const std::string& http_addres
 Expected<RemovedMetaNode> MetaClient::RemoveMetaNode(const std::string& http_address, bool force,
                                                      Timeout timeout) {
   const Deadline deadline = core_->DeadlineOf(timeout);
+  if (auto usable = core_->CheckNotClosed(); !usable) return usable.error();
   const bool was_there = static_cast<bool>(metadata().MetaNodeByHttpAddress(http_address));
   const auto answer =
       core_->Request(FormAsk("/remove",

@@ -4,6 +4,7 @@
 // MetaClient: users, their passwords and privileges.
 //
 // Layer: client.
+#include <optional>
 #include <utility>
 
 #include "almanac/meta_client.h"
@@ -14,28 +15,56 @@
 #include "model/commands.h"
 
 namespace almanac {
+namespace {
+
+/// The result of creating a user whose name seems to be taken. Nothing if it is free after all.
+std::optional<Expected<Held<UserView>>> CompareWithExistingUser(client::Core& core,
+                                                                std::string_view name,
+                                                                std::string_view password,
+                                                                bool admin, Deadline deadline) {
+  const auto confirmed = core.ConfirmCache(core.BriefDeadline(deadline));
+  if (!confirmed && confirmed.error().code != ClientErrorCode::kUnavailable) {
+    return confirmed.error();
+  }
+  Metadata now = core.metadata();
+  const UserView user = now.FindUser(name);
+  if (!user) return std::nullopt;
+  // Programs create their users at each start, also without a quorum.
+  if (user.is_admin() == admin && credentials::CheckPassword(password, user.hash())) {
+    return Held<UserView>{std::move(now), user};
+  }
+  return confirmed ? client::Refusal(model::text::kUserExists) : confirmed.error();
+}
+
+}  // namespace
 
 using client::RunCommand;
 
 Expected<Held<UserView>> MetaClient::CreateUser(std::string name, std::string_view password,
                                                 bool admin, Timeout timeout) {
   const Deadline deadline = core_->DeadlineOf(timeout);
-  const auto usable = metadata().FindUser(name) ? core_->CheckCache(deadline) : core_->CheckOpen();
-  if (!usable) return usable.error();
-  Metadata now = metadata();
-  if (const UserView user = now.FindUser(name)) {
-    if (user.is_admin() == admin && credentials::CheckPassword(password, user.hash())) {
-      return Held<UserView>{std::move(now), user};
-    }
-    return client::Refusal(model::text::kUserExists);
+  if (auto open = core_->CheckOpen(); !open) return open.error();
+  const auto compare = [&] {
+    return CompareWithExistingUser(*core_, name, password, admin, deadline);
+  };
+  if (metadata().FindUser(name)) {
+    if (auto result = compare()) return std::move(*result);
   }
-  auto hash = credentials::HashPassword(password, core_->random());
+  const auto hash = credentials::HashPassword(password, core_->random());
   if (!hash) return client::ToClientError(hash.error());
-  auto after = core_->Execute(model::CreateUser{name, std::move(*hash), admin}, deadline);
-  if (!after) return after.error();
-  const UserView user = after->FindUser(name);
-  if (!user) return client::Refusal(model::text::kUserNotFound);
-  return Held<UserView>{std::move(*after), user};
+  // It repeats, until the deadline, only if another client creates the user and one drops it.
+  for (;;) {
+    auto after = core_->Execute(model::CreateUser{name, *hash, admin}, deadline);
+    if (after) {
+      const UserView user = after->FindUser(name);
+      if (!user) return client::Refusal(model::text::kUserNotFound);
+      return Held<UserView>{std::move(*after), user};
+    }
+    if (after.error().code != ClientErrorCode::kExists) return after.error();
+    // Hashes are salted, so the servers cannot see that two passwords are the same.
+    if (auto result = compare()) return std::move(*result);
+    if (core_->has_foreign_servers()) return after.error();
+  }
 }
 
 Expected<void> MetaClient::UpdateUser(std::string name, std::string_view password,

@@ -96,7 +96,6 @@ void Poller::NextServer(Instant since) {
 }
 
 void Poller::Failed(std::string error) {
-  has_lost_contact_.store(true);
   const Instant now = clock_.Now();
   if (now >= next_complaint_ && !closing_.is_closed()) {
     next_complaint_ = now + kComplaintInterval;
@@ -155,7 +154,6 @@ Poller::Step Poller::Poll() {
   auto response = router_.SendOnce(ask, server_, began + patience);
   if (is_watched && !response && response.error().code == ErrorCode::kTimeout) {
     is_patient_ = true;
-    has_lost_contact_.store(true);
     NextServer(clock_.Now());
     return Step::kGood;
   }
@@ -229,7 +227,6 @@ Poller::Step Poller::TakeAnswer(const http::ClientResponse& response, const Delt
     case Installed::kSame:
       asks_for_all_ = false;
       is_ahead_ = false;
-      has_lost_contact_.store(false);
       unfinished_ = 0;
       quiet_polls_ = 0;
       is_marked_stale_.store(answer->is_marked_stale);
@@ -247,7 +244,6 @@ Poller::Step Poller::TakeAnswer(const http::ClientResponse& response, const Delt
 void Poller::Confirm() {
   cell_.Confirm(clock_.Now());
   is_ahead_ = false;
-  has_lost_contact_.store(false);
 }
 
 void Poller::LookForRollback(MetaIndex reported) {
@@ -292,7 +288,6 @@ Poller::Step Poller::CheckServer() {
   const bool is_ours = is_ours_known && group == cluster->group_id();
   const MetaIndex index = IndexOf(*response).value_or(cached);
   is_ahead_ = is_ours && index < cached;
-  if (is_ahead_) has_lost_contact_.store(true);
   if (is_ours && index <= cached) {
     // A rollback may have begun if the server is behind, and may have ended if it is level.
     const bool may_have_changed = cell_.CheckNoRollback() ? is_ahead_ : !is_ahead_;

@@ -44,9 +44,6 @@ class Poller {
   /// Of the last attempt; empty after a success. Thread-safe.
   [[nodiscard]] std::string last_error() const;
   [[nodiscard]] bool is_marked_stale() const { return is_marked_stale_.load(); }
-  /// Whether a poll has failed, or found a server behind the cache, and no server has confirmed the
-  /// cache since. Thread-safe.
-  [[nodiscard]] bool has_lost_contact() const { return has_lost_contact_.load(); }
   /// Notes what another request has learned. Thread-safe.
   void MarkStale(bool is_stale) { is_marked_stale_.store(is_stale); }
 
@@ -83,7 +80,6 @@ class Poller {
   CloseSignal& closing_;
   DeltaSync& deltas_;
   std::atomic<bool> is_marked_stale_{false};
-  std::atomic<bool> has_lost_contact_{false};
 
   mutable std::mutex mutex_;
   std::string last_error_;  ///< Guarded by mutex_.

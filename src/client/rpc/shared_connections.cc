@@ -11,7 +11,7 @@
 namespace almanac {
 
 Expected<std::shared_ptr<ClientIo>> ClientIo::Create(const TlsOptions& tls) {
-  auto connections = client::SharedConnections::Create(client::HttpOptions(tls));
+  auto connections = client::SharedConnections::Create(tls);
   if (!connections) return client::ToClientError(connections.error());
   return std::make_shared<ClientIo>(std::move(*connections));
 }
@@ -27,8 +27,9 @@ constexpr std::size_t kConnectionsKeptMax = 16'384;
 
 }  // namespace
 
-Result<std::shared_ptr<SharedConnections>> SharedConnections::Create(http::ClientOptions options) {
-  std::shared_ptr<SharedConnections> connections(new SharedConnections());
+Result<std::shared_ptr<SharedConnections>> SharedConnections::Create(const TlsOptions& tls) {
+  std::shared_ptr<SharedConnections> connections(new SharedConnections(tls));
+  http::ClientOptions options = HttpOptions(tls);
   options.connections_kept_max = kConnectionsKeptMax;
   auto http = http::Client::Create(connections->clock_, std::move(options));
   if (!http) return tl::unexpected(http.error());

@@ -11,6 +11,7 @@
 #include <mutex>
 #include <unordered_map>
 
+#include "almanac/options.h"
 #include "base/clock.h"
 #include "client/rpc/transport.h"
 
@@ -19,12 +20,14 @@ namespace almanac::client {
 /// Owns the HTTP client and its clock. Thread-safe.
 class SharedConnections {
  public:
-  [[nodiscard]] static Result<std::shared_ptr<SharedConnections>> Create(
-      http::ClientOptions options);
+  [[nodiscard]] static Result<std::shared_ptr<SharedConnections>> Create(const TlsOptions& tls);
   [[nodiscard]] http::Client& http() { return *http_; }
+  /// Whether the options enabled TLS. Each client still chooses its own scheme.
+  [[nodiscard]] bool expects_tls() const { return expects_tls_; }
 
  private:
-  SharedConnections() = default;
+  explicit SharedConnections(const TlsOptions& tls) : expects_tls_(tls.enabled) {}
+  const bool expects_tls_;
   const SystemClock clock_;
   std::unique_ptr<http::Client> http_;
 };
