@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <stop_token>
 #include <system_error>
 #include <unordered_map>
 #include <utility>
@@ -32,6 +33,11 @@ struct FreeMulti {
 };
 using MultiHandle = std::unique_ptr<CURLM, FreeMulti>;
 
+struct WakeMulti {
+  CURLM* multi;
+  void operator()() const { curl_multi_wakeup(multi); }
+};
+
 }  // namespace
 
 /// Transfers, and the thread that moves them on. What isn't marked otherwise is confined to that
@@ -45,6 +51,8 @@ struct Client::State {
   OpenSockets sockets;
   const MultiHandle multi;
   std::unordered_map<CURL*, std::unique_ptr<Transfer>> active;
+  /// The active transfers that their callers can stop.
+  std::unordered_map<CURL*, std::stop_callback<WakeMulti>> stoppable;
 
   std::mutex mutex;
   std::vector<std::unique_ptr<Transfer>> arrived;  ///< Guarded by mutex.
@@ -55,6 +63,7 @@ struct Client::State {
   void Run();
   void Start(std::unique_ptr<Transfer> transfer);
   void Finish(CURL* easy, CURLcode code);
+  void FinishStopped();
   void FinishAll(std::vector<std::unique_ptr<Transfer>> unsent);
 };
 
@@ -72,6 +81,7 @@ void Client::State::Run() {
       return;
     }
     for (auto& transfer : fresh) Start(std::move(transfer));
+    FinishStopped();
     int running = 0;
     curl_multi_perform(multi.get(), &running);
     int left = 0;
@@ -102,6 +112,8 @@ void Client::State::Start(std::unique_ptr<Transfer> transfer) {
         Fail(ErrorCode::kInternal, DescribeFailure(request, "libcurl rejected the request")));
     return;
   }
+  if (request.stop.stop_possible())
+    stoppable.try_emplace(easy, request.stop, WakeMulti{multi.get()});
   active.emplace(easy, std::move(transfer));
 }
 
@@ -110,6 +122,7 @@ void Client::State::Finish(CURL* easy, CURLcode code) {
   CHECK(it != active.end());
   std::unique_ptr<Transfer> transfer = std::move(it->second);
   active.erase(it);
+  stoppable.erase(easy);
   if (transfer->is_to_start_anew()) {
     curl_multi_remove_handle(multi.get(), easy);
     return Start(std::move(transfer));
@@ -119,7 +132,16 @@ void Client::State::Finish(CURL* easy, CURLcode code) {
   transfer->Complete(std::move(outcome));
 }
 
+void Client::State::FinishStopped() {
+  std::vector<CURL*> stopped;
+  for (const auto& [easy, wake] : stoppable) {
+    if (active.at(easy)->request().stop.stop_requested()) stopped.push_back(easy);
+  }
+  for (CURL* easy : stopped) Finish(easy, CURLE_ABORTED_BY_CALLBACK);
+}
+
 void Client::State::FinishAll(std::vector<std::unique_ptr<Transfer>> unsent) {
+  stoppable.clear();
   for (auto& [easy, transfer] : active) {
     curl_multi_remove_handle(multi.get(), easy);
     unsent.push_back(std::move(transfer));

@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
@@ -49,6 +50,8 @@ struct ClientRequest {
   /// Runs before `done`, on the client's thread, if the host has refused the connection. Optional.
   std::function<void()> on_refusal = nullptr;
   bool describes_peer = false;  ///< Sets the last two fields of the response.
+  /// A stop closes the connection, and ends the request as a lost connection does. Optional.
+  std::stop_token stop{};
 };
 
 struct ClientResponse {

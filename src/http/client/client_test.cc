@@ -181,6 +181,21 @@ TEST_F(ClientTest, NobodyWaitsForEverForASenderThatIsMute) {
   EXPECT_EQ(response.error().code, ErrorCode::kUnknownOutcome);
 }
 
+TEST_F(ClientTest, AStopClosesTheConnectionAndSaysWhetherAChangeWasSent) {
+  std::stop_source stop;
+  std::atomic<int> closed = 0;
+  RawServer server([&](RawConnection& connection) {
+    while (connection.Receive()) stop.request_stop();
+    ++closed;
+  });
+  ClientRequest change = To(server.Url("/"), std::chrono::hours(1));
+  change.method = "POST";
+  change.stop = stop.get_token();
+  EXPECT_EQ(Fetch(*client_, change).error().code, ErrorCode::kUnknownOutcome);
+  EXPECT_TRUE(Eventually([&] { return closed == 1; }));
+  EXPECT_EQ(Fetch(*client_, change).error().code, ErrorCode::kUnavailable);
+}
+
 TEST_F(ClientTest, HasManyRequestsInFlight) {
   constexpr int kRequests = 50;
   std::atomic<int> waiting = 0;

@@ -287,6 +287,7 @@ std::string Transfer::Cause(CURLcode code) const {
   if (is_too_large_) {
     return "the response is larger than " + std::to_string(request_.max_response_bytes) + " bytes";
   }
+  if (request_.stop.stop_requested()) return "stopped waiting for the response";
   switch (code) {
     case CURLE_COULDNT_RESOLVE_PROXY:  // libcurl's text may quote the proxy's password.
       return "cannot use the proxy; check HTTP_PROXY, HTTPS_PROXY and NO_PROXY";
