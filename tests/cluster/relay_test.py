@@ -17,6 +17,8 @@ import wire
 RELAY = {"X-Almanac-Relay": "1"}
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 RELAYED_TO = "X-Almanac-Relayed-To"
+#: Only the leader takes this poll, and holds it for the milliseconds that follow.
+HELD = "/?index=1000000&consistent=true&wait="
 #: Requests that a follower redirects, and whose result is the same when they are repeated.
 REQUESTS = [
     ("GET", "/leases", None), ("GET", "/meta-nodes", None), ("GET", "/?index=0&consistent=true", None),
@@ -95,6 +97,20 @@ class Secured(unittest.TestCase):
         self.assertEqual(event["address"], "127.0.0.7 via 127.0.0.1")
         self.assertIn("builder", event["principal"])
 
+    def test_a_follower_that_is_cut_off_accepts_a_dropped_admin_only_for_reads(self) -> None:
+        with kit.formed(harness.Cluster(3, kit.SETTINGS)) as cluster:
+            leader, follower = leader_and_follower(cluster)
+            kit.Caller(leader).must("user", "create", "gone", hash=kit.HASH, admin=True)
+            cluster.wait_equal()
+            follower.stop()
+            kit.Caller(leader).must("user", "delete", "gone")
+            for node in cluster.nodes:
+                node.kill()
+            follower.start()
+            pc.wait_for("it serves a read", lambda: pc.request(follower.http, "GET", "/user", None, kit.bearer("gone"))[0] == 200)
+            change = pc.request(follower.http, "POST", "/execute", harness.create("db"), {**kit.bearer("gone"), **RELAY})
+            self.assertEqual(change[0], 503)
+
     def test_other_requests_get_the_redirect(self):
         for headers in ({}, {"X-Almanac-Relay": "0"}, {**RELAY, "X-Almanac-Relayed-For": "127.0.0.7"},
                         {**RELAY, "User-Agent": "InfluxDB Meta Client"}):
@@ -133,6 +149,50 @@ class Open(unittest.TestCase):
             self.assertEqual((status, headers["Almanac-Error"]), (503, "not-done"))
             self.assertRegex(json.loads(body)["error"], "^no leader")
             self.assertEqual(pc.request(follower.http, "GET", "/user")[1]["Almanac-Stale"], "true")
+
+
+def waiters(node: pc.Node) -> float:
+    lines = pc.request(node.http, "GET", "/metrics")[2].decode().splitlines()
+    return sum(float(line.split()[-1]) for line in lines if line.startswith("almanac_waiters"))
+
+
+class Endings(unittest.TestCase):
+    def relay(self, follower: pc.Node, method: str, target: str, body: bytes = b"") -> http.client.HTTPConnection:
+        connection = http.client.HTTPConnection(follower.http, timeout=pc.patiently(30))
+        self.addCleanup(connection.close)
+        connection.request(method, target, body, RELAY)
+        return connection
+
+    def test_a_relay_ends_when_its_caller_has_gone(self) -> None:
+        with harness.Cluster(2) as cluster:
+            leader, follower = leader_and_follower(cluster.form())
+            polls = [self.relay(follower, "GET", HELD + "60000") for _ in range(128)]
+            pc.wait_for("the leader holds every poll", lambda: waiters(leader) >= 128)
+            self.assertEqual(self.relay(follower, "GET", "/leases").getresponse().status, 503)
+            for poll in polls:
+                poll.close()
+            pc.wait_for("the leader's connections are closed", lambda: waiters(leader) < 10)
+            self.assertEqual(self.relay(follower, "GET", "/leases").getresponse().status, 200)
+
+    def test_a_relay_ends_when_its_replaced_leader_is_silent(self) -> None:
+        with harness.Cluster(3, {"election-timeout": "2s", "heartbeat-timeout": "2s"}) as cluster:
+            leader, follower = leader_and_follower(cluster.form())
+            leader.pause()
+            sent = {"unknown-outcome": self.relay(follower, "POST", "/execute", harness.create("db")),
+                    "not-done": self.relay(follower, "GET", "/leases")}
+            for kind, connection in sent.items():
+                response = connection.getresponse()
+                self.assertEqual((response.status, response.headers["Almanac-Error"]), (503, kind))
+            leader.resume()
+
+    def test_a_handover_ends_no_relay(self) -> None:
+        with harness.Cluster(3) as cluster:
+            leader, follower = leader_and_follower(cluster.form())
+            poll = self.relay(follower, "GET", HELD + "7000")
+            pc.wait_for("the leader holds the poll", lambda: waiters(leader) > 0)
+            self.assertEqual(cluster.ctl("transfer-leader", follower.http).returncode, 0)
+            response = poll.getresponse()
+            self.assertEqual((response.status, response.headers[RELAYED_TO]), (204, leader.http))
 
 
 if __name__ == "__main__":

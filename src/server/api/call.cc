@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/api/call.h"
 
+#include <chrono>
+#include <stop_token>
 #include <utility>
 
 #include "base/planted.h"
@@ -32,6 +34,28 @@ std::string ChooseRequestId(const http::Request& request, const Clock& clock, Ra
       return std::string(*given);
   }
   return NewRequestId(clock, random);
+}
+
+constexpr std::chrono::seconds kRelayCheckInterval{1};
+
+/// Stops the relay of `call` to `server` once another member leads and `server` is silent. A former
+/// leader that still responds finishes its requests, so a handover ends no relay. The check repeats
+/// until the relay has ended, which releases the call.
+void WatchRelay(const CallPtr& call, const std::string& server, const std::stop_source& relay) {
+  call->exchange().loop().PostAfter(
+      kRelayCheckInterval, [weak = std::weak_ptr(call), server, relay] {
+        const CallPtr waiting = weak.lock();
+        if (waiting == nullptr) return;
+        const std::string leader = waiting->context().member.LeaderAddress().http;
+        if (leader.empty() || leader == server) return WatchRelay(waiting, server, relay);
+        waiting->context().relay.Ping(server, [weak, server, stop = relay](bool is_silent) mutable {
+          if (is_silent) {
+            stop.request_stop();
+          } else if (const CallPtr still = weak.lock()) {
+            WatchRelay(still, server, stop);
+          }
+        });
+      });
 }
 
 }  // namespace
@@ -216,7 +240,10 @@ void Call::RedirectToLeader(std::string_view target) {
 
 void Call::RedirectTo(const std::string& leader, std::string_view target) {
   if (const auto group = context_.member.group(); group && WantsRelay(request())) {
-    context_.relay.Send(request(), leader, model::GroupIdText(*group),
+    std::stop_source relay;
+    exchange_->OnDisconnect([relay]() mutable { relay.request_stop(); });
+    WatchRelay(shared_from_this(), leader, relay);
+    context_.relay.Send(request(), leader, model::GroupIdText(*group), relay.get_token(),
                         [call = shared_from_this()](Result<http::Response> response) {
                           if (!response) return call->Fail(response.error());
                           call->Send(std::move(*response));

@@ -17,6 +17,8 @@ namespace {
 
 /// By then the followers of a vanished leader have usually elected another.
 constexpr std::chrono::seconds kRelayConnectTimeout{2};
+/// A server that runs responds to a ping from its event loop, whatever else it waits for.
+constexpr std::chrono::seconds kRelayPingTimeout{3};
 /// Longer than a join, and than the longest `wait` of a poll.
 constexpr std::chrono::minutes kRelayTimeout{2};
 /// For the routes that respond when a shard job has ended. The leader waits for up to 24 hours.
@@ -74,7 +76,7 @@ Relay::Relay(http::Sender& sender, const Clock& clock, std::string scheme)
       running_(std::make_shared<std::atomic<std::size_t>>(0)) {}
 
 void Relay::Send(const http::Request& request, const std::string& leader, const std::string& group,
-                 std::function<void(Result<http::Response>)> done) const {
+                 std::stop_token stop, std::function<void(Result<http::Response>)> done) const {
   if (running_->fetch_add(1) >= kRelaysMax) {
     running_->fetch_sub(1);
     return done(Fail(ErrorCode::kExhausted,
@@ -93,6 +95,7 @@ void Relay::Send(const http::Request& request, const std::string& leader, const 
   relayed.connect_timeout = kRelayConnectTimeout;
   relayed.max_response_bytes = kRelayResponseBytesMax;
   relayed.changes_something = is_change;
+  relayed.stop = std::move(stop);
   sender_.Send(std::move(relayed), [running = running_, leader, group, is_change,
                                     done = std::move(done)](Result<http::ClientResponse> answer) {
     running->fetch_sub(1);
@@ -104,6 +107,17 @@ void Relay::Send(const http::Request& request, const std::string& leader, const 
                             http::Body(std::move(answer->body))};
     response.headers.Set(http::kRelayedToHeader, leader);
     done(std::move(response));
+  });
+}
+
+void Relay::Ping(const std::string& server, std::function<void(bool is_silent)> done) const {
+  http::ClientRequest ping;
+  ping.url = scheme_ + "://" + server + "/ping";
+  ping.headers.Set("Almanac-Ping", "alive");
+  ping.deadline = clock_.Now() + kRelayPingTimeout;
+  // A server that is stopping refuses new connections, but still responds on those that it has.
+  sender_.Send(std::move(ping), [done = std::move(done)](const Result<http::ClientResponse>& pong) {
+    done(!pong && pong.error().code == ErrorCode::kTimeout);
   });
 }
 

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <stop_token>
 #include <string>
 
 #include "base/clock.h"
@@ -34,8 +35,11 @@ class Relay {
   /// Sends `request` to the server at `leader`, which serves it only as a member of `group`.
   /// `done` gets that server's response, or kUnknownOutcome if a change may have been made. After
   /// any other error nothing was changed. `done` runs on the sender's thread or inside this call.
+  /// `stop` ends the wait for the response; it cancels nothing on that server.
   void Send(const http::Request& request, const std::string& leader, const std::string& group,
-            std::function<void(Result<http::Response>)> done) const;
+            std::stop_token stop, std::function<void(Result<http::Response>)> done) const;
+  /// Tells `done` whether a ping of `server` has timed out, which takes a few seconds.
+  void Ping(const std::string& server, std::function<void(bool is_silent)> done) const;
 
  private:
   http::Sender& sender_;

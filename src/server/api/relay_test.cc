@@ -23,7 +23,7 @@ class RelayTest : public ::testing::Test, public http::Sender {
   void Start(const std::string& method, const std::string& path) {
     request_.method = method;
     request_.path = path;
-    relay_.Send(request_, "leader:8091", "g1",
+    relay_.Send(request_, "leader:8091", "g1", {},
                 [this](Result<http::Response> result) { result_ = std::move(result); });
   }
   ErrorCode CodeAfter(const std::string& method, const std::string& path,
