@@ -249,11 +249,15 @@ Result<Evacuation> ShardMoves::Evacuate(const model::Node& node, const model::Or
     }
     if (tasks.size() <= model::kTasksPerJobMax) ++jobs;
     tasks.resize(std::min(tasks.size(), model::kTasksPerJobMax));
-    const auto job = RunJob({.kind = model::JobKind::kRemove,
-                             .description = "remove data node " + node.tcp_address,
-                             .tasks = tasks,
-                             .disks_as_of = model::DisksAsOf(*survey->report->cluster)},
-                            origin);
+    auto job = RunJob({.kind = model::JobKind::kRemove,
+                       .description = "remove data node " + node.tcp_address,
+                       .tasks = tasks,
+                       .disks_as_of = model::DisksAsOf(*survey->report->cluster)},
+                      origin);
+    // The last task can still commit its success just after the cancellation.
+    if (job && job->state == model::JobState::kCancelled) {
+      job = Fail(ErrorCode::kRejected, "job " + std::to_string(job->id.value()) + " was cancelled");
+    }
     if (!job) {
       return Annotate(WithDisownedShards(job.error(), *env_.store.view()->cluster, tasks),
                       node.tcp_address + " was not removed");
