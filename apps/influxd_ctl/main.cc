@@ -6,8 +6,10 @@
 #include <csignal>
 #include <cstdlib>
 #include <iostream>
+#include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <sys/ioctl.h>
@@ -56,16 +58,58 @@ void MarkErrorsForJournal() {
   std::cerr.rdbuf(&marked);
 }
 
-/// Every line is flushed as it is printed, so that nothing is lost.
-void EndOnInterrupt() {
-  for (const int signal : {SIGINT, SIGTERM}) std::signal(signal, [](int) { ::_exit(0); });
+/// What a signal handler needs, to leave the terminal in order and to say what continues.
+struct Interruption {
+  std::atomic<const almanac::ctl::LiveLine*> line{nullptr};
+  std::atomic<bool> is_echo_off{false};
+  std::atomic<const std::string*> text{nullptr};  ///< The thread that exchanges it owns it.
+};
+
+Interruption& TheInterruption() {
+  static constinit Interruption interruption;
+  return interruption;
 }
 
+/// A signal handler may call it.
 void SetEcho(bool is_on) {
   termios mode{};
   if (::tcgetattr(STDIN_FILENO, &mode) != 0) return;
   mode.c_lflag = is_on ? mode.c_lflag | ECHO : mode.c_lflag & ~tcflag_t{ECHO};
+  if (!is_on) TheInterruption().is_echo_off = true;
   ::tcsetattr(STDIN_FILENO, TCSANOW, &mode);
+  if (is_on) TheInterruption().is_echo_off = false;
+}
+
+void SetInterruptText(const std::string& text) {
+  auto next = text.empty() ? nullptr : std::make_unique<const std::string>(text);
+  next.reset(TheInterruption().text.exchange(next.release()));
+}
+
+void WriteInHandler(std::string_view text) {
+  [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, text.data(), text.size());
+}
+
+void PrepareExitInHandler() {
+  Interruption& state = TheInterruption();
+  const almanac::ctl::LiveLine* line = state.line;
+  const std::string* text = state.text.exchange(nullptr);
+  if (line != nullptr && line->is_drawn()) {
+    WriteInHandler(almanac::ctl::LiveLine::kErase);
+  } else if ((text != nullptr || state.is_echo_off) && ::isatty(STDERR_FILENO) != 0) {
+    WriteInHandler("\n");  // The line has "^C", or a prompt.
+  }
+  if (state.is_echo_off) SetEcho(true);
+  if (text != nullptr) WriteInHandler(*text);
+}
+
+/// Every line is flushed as it is printed, so that nothing is lost.
+void EndOnInterrupt() {
+  for (const int signal : {SIGINT, SIGTERM}) {
+    std::signal(signal, [](int) {
+      PrepareExitInHandler();
+      ::_exit(0);
+    });
+  }
 }
 
 bool CanRedraw() {
@@ -88,31 +132,22 @@ std::size_t TerminalColumns() {
   return columns > 0 ? columns : kUsualColumns;
 }
 
-/// While it lives, a signal that ends the program erases the line first.
-class EraseOnSignal {
+/// Handles the signals that end the program. While it lives, they also erase `line`.
+class ExitSignals {
  public:
-  explicit EraseOnSignal(const almanac::ctl::LiveLine* line) {
-    if (line == nullptr) return;
-    Line() = line;
-    for (const int signal : {SIGINT, SIGTERM}) {
+  explicit ExitSignals(const almanac::ctl::LiveLine* line) {
+    TheInterruption().line = line;
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGQUIT}) {
       if (std::signal(signal, Handle) == SIG_IGN) std::signal(signal, SIG_IGN);
     }
   }
-  ~EraseOnSignal() { Line() = nullptr; }
-  EraseOnSignal(const EraseOnSignal&) = delete;
-  EraseOnSignal& operator=(const EraseOnSignal&) = delete;
+  ~ExitSignals() { TheInterruption().line = nullptr; }
+  ExitSignals(const ExitSignals&) = delete;
+  ExitSignals& operator=(const ExitSignals&) = delete;
 
  private:
-  static std::atomic<const almanac::ctl::LiveLine*>& Line() {
-    static constinit std::atomic<const almanac::ctl::LiveLine*> line{nullptr};
-    return line;
-  }
-
   static void Handle(int signal) {
-    constexpr std::string_view kErase = almanac::ctl::LiveLine::kErase;
-    if (const almanac::ctl::LiveLine* line = Line(); line != nullptr && line->is_drawn()) {
-      [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, kErase.data(), kErase.size());
-    }
+    PrepareExitInHandler();
     std::signal(signal, SIG_DFL);
     std::raise(signal);
   }
@@ -128,7 +163,7 @@ int main(int argc, char** argv) {
   almanac::ctl::PromptInput in(STDIN_FILENO);
   almanac::ctl::LiveLine last_line(std::cerr, TerminalColumns);
   almanac::ctl::LiveLine* const live_line = CanRedraw() ? &last_line : nullptr;
-  const EraseOnSignal erase_on_signal(live_line);
+  const ExitSignals exit_signals(live_line);
   const bool is_out_terminal = ::isatty(STDOUT_FILENO) != 0;
   almanac::ctl::TerminalText out(std::cout, is_out_terminal, live_line);
   almanac::ctl::TerminalText err(std::cerr, /*by_line=*/false, live_line);
@@ -158,6 +193,7 @@ int main(int argc, char** argv) {
                ", build: C++20 " + almanac::apps::kPlatform,
       .live_line = live_line,
       .is_out_terminal = is_out_terminal,
+      .set_interrupt_text = SetInterruptText,
   };
   return almanac::ctl::Run(std::vector<std::string>(argv + (argc > 0 ? 1 : 0), argv + argc),
                            environment);

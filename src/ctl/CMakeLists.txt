@@ -5,7 +5,7 @@ almanac_library(ctl
           output/metadata_changes.cc dry_run/plan_data.cc dry_run/plan_meta.cc prompt_input.cc commands/show_config.cc survey.cc wait.cc commands/watch.cc
           commands/leases.cc commands/leave.cc commands/raft.cc commands/remove_meta.cc run.cc commands/shards.cc commands/show.cc commands/show_shards.cc output/table.cc output/terminal_text.cc commands/token.cc
           commands/transfer_leader.cc command_line/flag_order.cc connection/refusals.cc connection/requests.cc
-          connection/shard_reader.cc output/spool.cc
+          connection/attended_fetch.cc connection/shard_reader.cc output/spool.cc
           commands/completion.cc dry_run/confirm_loss.cc
           connection/global_flags.cc connection/layers.cc connection/server_choice.cc connection/settings.cc
           commands/census.cc commands/restore.cc connection/current_metadata.cc

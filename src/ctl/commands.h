@@ -86,7 +86,7 @@ struct Command {
   Prints prints = Prints::kResult;
   bool is_ours = false;  ///< The reference has no command of that name.
   /// Flags that the reference's command lacks: ours, and those of InfluxDB Enterprise that we do
-  /// not support. A usage error beside one exits with 2, where the reference would exit with 0.
+  /// not support. A usage error beside one exits with 2, and otherwise with 1.
   std::vector<std::string_view> unrecorded_flags = {};
   /// An empty value, often an unset shell variable, would make a filter match everything.
   bool refuses_empty_values = false;

@@ -15,7 +15,19 @@ namespace almanac::ctl {
 
 Invocation Invocation::Fork() const {
   const std::lock_guard lock(fork_mutex_);
-  return {flags_, auth_, environment_, client_, route_};
+  Environment environment = environment_;
+  environment.set_interrupt_text = nullptr;
+  return {flags_, auth_, environment, client_, route_};
+}
+
+void InterruptNote::Set(std::string text) {
+  invocation_.interrupt_note_ = text;
+  const auto set_text = invocation_.environment().set_interrupt_text;
+  if (set_text == nullptr) return;
+  if (text.empty()) return set_text(text);
+  text.insert(0, "interrupted; ");
+  const bool is_json = invocation_.output() == Output::kJson;
+  set_text((is_json ? JsonObject().Text("warning", text).ToString() : PrintableText(text)) + "\n");
 }
 
 void Invocation::UseServer(std::string address) {
@@ -108,6 +120,9 @@ bool Invocation::Confirm(std::string_view question, std::ostream& there) {
   there << PrintableText(question) << " [y/N]: " << std::flush;
   const auto answer = ReadAnswer(environment_.in);
   if (!answer) environment_.err << "no input, which counts as no; -y answers yes\n";
+  // As in the reference, the first question takes all the answers in a pipe. Scripts rely on that.
+  lacks_answer_ = lacks_answer_ || (!answer && !has_piped_answer_);
+  has_piped_answer_ = has_piped_answer_ || (answer && environment_.set_echo == nullptr);
   return answer == "y" || answer == "Y";
 }
 

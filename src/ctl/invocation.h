@@ -91,6 +91,8 @@ struct Environment {
   /// The last line of the terminal behind `err`; null: there is none that can be redrawn.
   LiveLine* live_line = nullptr;
   bool is_out_terminal = false;
+  /// Sets what a signal that ends the program prints on `err`; null: nothing can be printed.
+  void (*set_interrupt_text)(const std::string& text) = nullptr;
 
   [[nodiscard]] std::optional<std::string> Variable(const std::string& name) const {
     return variable ? variable(name) : std::nullopt;
@@ -138,6 +140,8 @@ struct Question {
   /// Runs on the caller's thread about once a second until the response arrives, and may send
   /// other requests. Not together with `on_body`.
   std::function<void()> meanwhile = nullptr;
+  /// The wait ends early if the server falls silent while another one leads.
+  bool leaves_silent_server = false;
 
   /// Waits out an election although `address` names one server. The fields below apply only with
   /// this one, or with kCluster.
@@ -286,6 +290,9 @@ class Invocation {
   [[nodiscard]] Sent Send(const Question& question);
   /// Send() to one server, without a wait for a leader. Reads and updates `route`.
   [[nodiscard]] Sent SendToServer(const Question& question, ClusterRoute* route);
+  /// Pings all of `addresses` at once, without credentials, and returns the results in that order.
+  [[nodiscard]] std::vector<Result<http::ClientResponse>> Ping(
+      const std::vector<std::string>& addresses, Duration patience);
   [[nodiscard]] Answer Get(const std::string& address, std::string path);
   /// Waits out an election.
   [[nodiscard]] Answer Post(const std::string& address, std::string path, FormFields form,
@@ -321,8 +328,12 @@ class Invocation {
   [[nodiscard]] bool Confirm(std::string_view question);
   /// The same, but asks on `there`.
   [[nodiscard]] bool Confirm(std::string_view question, std::ostream& there);
+  /// Whether a question met the end of the input, so that the command must not succeed.
+  [[nodiscard]] bool lacks_answer() const { return lacks_answer_; }
 
  private:
+  friend class InterruptNote;
+
   /// One request of a question, before or after a redirect.
   struct Hop {
     std::string address;
@@ -331,6 +342,7 @@ class Invocation {
     std::string group = {};
     bool asks_relay = false;
     std::optional<Duration> connect_timeout = {};
+    ClusterRoute* watched = nullptr;  ///< Set for Question::leaves_silent_server.
   };
 
   /// One attempt of SendToServer(). Asks for a relay if a redirect does not lead to the leader.
@@ -344,6 +356,11 @@ class Invocation {
   [[nodiscard]] bool AskForPassword();
   [[nodiscard]] http::Service WantedAt(const Question& question, const std::string& address) const;
   [[nodiscard]] Result<http::ClientResponse> SendOnce(const Question& question, const Hop& hop);
+  /// Waits for the response to `request`, and meanwhile does what `question` and `hop` ask for.
+  [[nodiscard]] Result<http::ClientResponse> FetchAttended(const Question& question, const Hop& hop,
+                                                           http::ClientRequest request);
+  /// A server of `route`, other than `silent`, that says that it leads; empty if there is none.
+  [[nodiscard]] std::string FindOtherLeader(const std::string& silent, const ClusterRoute& route);
   /// SendOnce(). After the first 401, it also tries the verbatim bytes of the credential's file,
   /// and warns of what may be wrong with that file.
   [[nodiscard]] Result<http::ClientResponse> SendAuthorized(const Question& question,
@@ -371,7 +388,29 @@ class Invocation {
   bool has_waited_in_vain_ = false;  ///< For a starting server; one run waits only once.
   bool has_doubted_file_ = false;    ///< A credential from a file has got a 401.
   bool has_asked_password_ = false;
+  bool has_piped_answer_ = false;
+  bool lacks_answer_ = false;
+  std::string interrupt_note_;  ///< That of the innermost InterruptNote.
   std::ostream nowhere_{nullptr};
+};
+
+/// While it lives, Ctrl-C prints what continues without the tool, and how to stop that. It hides an
+/// outer note, and does nothing on a Fork().
+class InterruptNote {
+ public:
+  InterruptNote(Invocation& invocation, std::string text)
+      : invocation_(invocation), outer_(invocation.interrupt_note_) {
+    Set(std::move(text));
+  }
+  ~InterruptNote() { Set(std::move(outer_)); }
+  InterruptNote(const InterruptNote&) = delete;
+  InterruptNote& operator=(const InterruptNote&) = delete;
+
+  void Set(std::string text);
+
+ private:
+  Invocation& invocation_;
+  std::string outer_;
 };
 
 }  // namespace almanac::ctl

@@ -141,6 +141,9 @@ CommandResult RunChecked(const Command& command, const CommandFlags& flags,
   }
   if (NeedsOneServer(command, flags, invocation)) {
     if (auto chosen = ChooseServer(invocation); !chosen) return chosen;
+    if (command.name == "backup") {
+      if (auto used = CheckChosenClusterIsUsed(invocation); !used) return used;
+    }
   }
   if (command.change == nullptr) return command.run(invocation, flags, arguments);
   if (flags.wait < Duration::zero()) {
@@ -257,8 +260,8 @@ int RunCommand(const Command& command, const Arguments& rest, Invocation& invoca
     if (command.prints == Prints::kVerdict) {
       return ReportNoVerdict(environment, OutputNamedIn(rest), parsed.error().message);
     }
-    // The original swallows this error.
-    return is_new && !is_help ? 2 : 0;
+    if (is_help) return 0;
+    return is_new ? 2 : 1;
   }
   invocation.Begin(flags.output == "json" ? Output::kJson : Output::kText,
                    CommandLine(command, rest));
@@ -266,6 +269,7 @@ int RunCommand(const Command& command, const Arguments& rest, Invocation& invoca
   CommandResult result = CheckFilters(command, &flags, named);
   if (result) result = ResolveTimeFlags(command, &flags, invocation);
   if (result) result = RunChecked(command, flags, arguments, invocation);
+  if (result && invocation.lacks_answer()) result = NewError({false, "not confirmed", ""});
   if (!result && result.error().is_usage && is_new) result.error().is_recorded = false;
   if (!result && result.error().is_usage && result.error().next.empty()) {
     result.error().next = WithFlagsFirst(command, rest, invocation);

@@ -85,7 +85,8 @@ TEST(CtlFlags, OneDashOrTwoAndErrorsAsRecorded) {
   EXPECT_EQ(global.err,
             "flag provided but not defined: -nonsense\nflag provided but not defined: -nonsense\n");
   const Ran local = Call("influxd-ctl", {"show", "--nonsense"});
-  EXPECT_EQ(local.status, 0);
+  EXPECT_EQ(local.status, 1);
+  EXPECT_EQ(Call("influxd-ctl", {"remove-data", "-h"}).status, 0);
   EXPECT_TRUE(local.err.starts_with("flag provided but not defined: -nonsense\nUsage: "));
   EXPECT_EQ(Call("influxd-ctl", {"-auth-type", "x", "help"}).err, "invalid -auth-type: x\n");
   const Ran unknown = Call("influxd-ctl", {"Show"});
@@ -214,7 +215,7 @@ TEST(CtlJson, UsageEndsWith2) {
 
 TEST(CtlJson, APromptIsNoPartOfTheAnswer) {
   const Ran ran = Call("influxd-ctl", {"remove-meta", "-o", "json", "a:1"});
-  EXPECT_EQ(ran.status, 0);
+  EXPECT_EQ(ran.status, 1);
   EXPECT_EQ(ran.out, "");
   EXPECT_TRUE(ran.err.starts_with("Remove a:1 from the cluster [y/N]: ")) << ran.err;
 }
@@ -234,7 +235,7 @@ TEST(CtlFlags, WhatIsWrongWithOursEndsWith2) {
     EXPECT_NE(ran.err, "");
   }
   EXPECT_EQ(Call("influxd-ctl", {"watch", "-h"}).status, 0);
-  EXPECT_EQ(Call("influxd-ctl", {"add-data", "-nonsense"}).status, 0) << "as recorded";
+  EXPECT_EQ(Call("influxd-ctl", {"add-data", "-nonsense"}).status, 1);
   EXPECT_EQ(Call("influxd-ctl", {"add-data", "-p", "a:1"}).status, 2) << "a passive node";
   EXPECT_EQ(Call("influxd-ctl", {"show-shards", "-e"}).status, 2);
 }
@@ -251,9 +252,9 @@ TEST(CtlAnswer, ThatCannotBeWrittenIsAFailure) {
 
 TEST(CtlPrompt, WithoutInputNothingIsRemovedAndSomebodyHearsOfIt) {
   const Ran ran = Call("influxd-ctl", {"remove-meta", "a:1"});
-  EXPECT_EQ(ran.status, 0);
+  EXPECT_EQ(ran.status, 1);
   EXPECT_EQ(ran.out, "Remove a:1 from the cluster [y/N]: ");
-  EXPECT_EQ(ran.err, "no input, which counts as no; -y answers yes\n");
+  EXPECT_EQ(ran.err, "no input, which counts as no; -y answers yes\nremove-meta: not confirmed\n");
 }
 
 // A name that clears the screen, and a line that is none.

@@ -5,6 +5,8 @@
 import concurrent.futures
 import os
 import shutil
+import signal
+import socket
 import termios
 import unittest
 
@@ -12,6 +14,7 @@ import harness
 import access_kit as kit
 import process_cluster as pc
 import tool_kit
+import wire
 
 
 def listing(nodes):
@@ -33,6 +36,19 @@ class Elections(unittest.TestCase):
         runs = [self.pool.submit(self.cluster.ctl, *line.split(), bind=listing(self.cluster.nodes)) for line in lines]
         runs.append(self.pool.submit(self.cluster.ctl, "role", "create", "two", bind=self.followers[1].http))
         self.assertEqual([run.result().stderr for run in runs if run.result().returncode != 0], [])
+
+    def test_commands_leave_a_frozen_leader(self) -> None:
+        """Each would wait for an hour otherwise."""
+        self.leader.pause()
+        self.addCleanup(self.leader.resume)
+        backup = f"backup -strategy only-meta {self.cluster.root}/backup"
+        runs = {line: self.pool.submit(tool_kit.run, "-bind", self.followers[0].http, "-timeout", "1h", *line.split())
+                for line in ("jobs", "leases", backup, "role create one")}
+        change = runs.pop("role create one").result()
+        self.assertEqual([run.result().stderr for run in runs.values() if run.result().returncode != 0], [])
+        # A tool that started late has met the new leader.
+        if change.returncode != 0:
+            self.assertRegex(change.stderr, f"{self.leader.http} has stopped responding.*\n.*may have been applied")
 
     def test_show_lists_the_members_during_transfers(self):
         transfers = self.pool.submit(lambda: [self.cluster.ctl("transfer-leader").returncode for _ in range(40)])
@@ -131,6 +147,34 @@ class TwoClusters(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn(f"{self.rest[1].http} belongs to another one, which has no leader", done.stderr)
 
+    def test_an_empty_cluster_beside_one_without_a_leader_is_not_ok_and_gets_no_backup(self) -> None:
+        self.must("add-meta", self.first.http, bind=self.first.http)
+        self.rest[0].kill()
+        pc.wait_for("the leader is lost", lambda: not self.rest[1].status()["leader"])
+        backup = os.path.join(self.cluster.root, "backup")
+        for bind in (self.all, listing(reversed(self.cluster.nodes))):
+            for words, status in ((["status"], 3), (["backup", backup], 1)):
+                done = self.cluster.ctl(*words, bind=bind)
+                self.assertEqual(done.returncode, status, done.stdout)
+                self.assertIn(f"has no data node, and that of {self.rest[1].http} has no leader",
+                              " ".join((done.stdout + done.stderr).split()))
+        self.assertFalse(os.path.exists(backup))
+        self.first.execute(wire.encode_command(wire.command("CreateDataNode", HTTPAddr="127.0.0.1:1", TCPAddr="127.0.0.1:2")))
+        self.assertNotEqual(self.cluster.ctl("status", bind=self.all).returncode, 3)
+        self.must("backup", "-strategy", "only-meta", backup)
+
+    def test_silent_strangers_get_only_one_anonymous_ping(self) -> None:
+        silent = [self.enterContext(socket.create_server(("127.0.0.1", 0))) for _ in range(25)]
+        addresses = [f"127.0.0.1:{each.getsockname()[1]}" for each in silent]
+        # Waits of 3 s in a row would outlast the minute that a command may take here.
+        done = tool_kit.run("-bind", ",".join([self.rest[0].http, *addresses]), "-secret", kit.INTERNAL, "show")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        for listener in silent:
+            listener.setblocking(False)
+            request = self.enterContext(listener.accept()[0]).recv(4096)
+            self.assertNotIn(b"Authorization", request)
+            self.assertRaises(BlockingIOError, listener.accept)
+
     def test_add_meta_founds_nothing_beside_a_member(self):
         self.rest[0].kill()
         pc.wait_for("the leader is lost", lambda: not self.rest[1].status()["leader"])
@@ -156,6 +200,20 @@ class MissingPassword(unittest.TestCase):
                         self.assertNotIn(typed, terminal.expect(expected))
                         self.assertEqual(terminal.process.wait(30), status)
                         self.assertTrue(termios.tcgetattr(terminal.theirs)[3] & termios.ECHO)
+
+    def test_a_signal_at_a_prompt_restores_the_echo(self) -> None:
+        with kit.formed(harness.Cluster(1, kit.SETTINGS)) as cluster:
+            tool = [os.path.join(harness.BIN, "influxd-ctl"), "-bind", cluster.nodes[0].http]
+            for words, prompt in ((["-user", "root", "leases"], "Password for root: "),
+                                  (["-user", "root", "watch"], "Password for root: "),
+                                  (["-secret", kit.INTERNAL, "user", "passwd", "root"], "New password: ")):
+                for number in (signal.SIGINT, signal.SIGTERM):
+                    with tool_kit.Terminal([*tool, *words], {}) as terminal:
+                        terminal.expect(prompt)
+                        self.assertFalse(termios.tcgetattr(terminal.theirs)[3] & termios.ECHO)
+                        terminal.process.send_signal(number)
+                        terminal.process.wait(30)
+                        self.assertTrue(termios.tcgetattr(terminal.theirs)[3] & termios.ECHO, words)
 
 
 if __name__ == "__main__":

@@ -192,7 +192,7 @@ TEST(CtlUnknownFlag, ExitsWithZeroOnlyWhereThatIsRecorded) {
     EXPECT_THAT(ran.err, StartsWith("flag "));
   }
   const Ran recorded = CallAsPerson("influxd-ctl", {"-bind", kNobody, "show-shards", "-dbb", "x"});
-  EXPECT_EQ(recorded.status, 0);
+  EXPECT_EQ(recorded.status, 1);
   EXPECT_THAT(recorded.err, StartsWith("flag provided but not defined: -dbb\nUsage: "));
   EXPECT_THAT(recorded.err, EndsWith("\nnothing was done: flag provided but not defined: -dbb\n"));
 }

@@ -47,8 +47,8 @@ CommandResult PrintManual(Invocation& invocation, const CommandFlags& /*flags*/,
     for (const std::string_view name : group.names) PrintManualCommand(*FindCommand(name), out);
   }
   out << ".SH EXIT STATUS\n0 for success, 1 for failure, 2 for usage. The commands of "
-         "chengshiwen/influxdb-cluster keep its statuses: 1 for a wrong argument and 0 for an "
-         "unknown flag; join and leave exit with 0 when they find no node. The command status "
+         "chengshiwen/influxdb-cluster exit with 1 for a wrong argument or an unknown "
+         "flag; join and leave exit with 0 when they find no node. The command status "
          "exits with 0 for ok, 1 for warning, 2 for critical, and 3 if it gets no verdict, also "
          "for usage.\n.SH ENVIRONMENT\n"
          "A flag overrides its variable, and a variable overrides the profile.\n";

@@ -84,6 +84,9 @@ class MaintenanceRun {
     const JsonReply before = Send("start", /*is_dry_run=*/true);
     if (!before) return tl::unexpected(before.error());
     if (flags_.dry_run) return PrintStartPlan(*before);
+    const InterruptNote note(
+        invocation_, node_ + " may be in maintenance, but must not stop yet; to end that, run: " +
+                         invocation_.RunHere("maintenance end " + ShellWord(node_)));
     JsonReply step = Await("start");
     const bool may_be_in_maintenance = step || !is_refused_;
     if (step) {

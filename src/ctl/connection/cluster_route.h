@@ -25,6 +25,8 @@ struct ClusterRoute {
   bool uses_relay = false;                     ///< The leader was unreachable from here.
   /// The last wait for a leader failed, so the command's further requests do not wait again.
   bool has_waited_in_vain = false;
+  /// A server of -bind that belongs to another cluster, which has no leader; may be empty.
+  std::string leaderless_stranger;
   Instant sent_at;  ///< When the last attempt began.
 
   /// Takes the group and its members from a response, unless that is another cluster's.

@@ -81,7 +81,8 @@ class LeaderRequest {
 
   [[nodiscard]] Sent Run() {
     // If the only known server dies with the request, it can no longer name the others.
-    if (question_.is_repeatable && route_.members.empty()) static_cast<void>(StateOf(server_));
+    const bool needs_members = question_.is_repeatable || question_.patience > kRequestPatience;
+    if (needs_members && route_.members.empty()) static_cast<void>(StateOf(server_));
     awaits_start_ = has_awaited_start_ = is_alone() && question_.waits_for_start;
     Sent sent = Attempt();
     awaits_start_ = false;
@@ -118,6 +119,7 @@ class LeaderRequest {
     Question attempt = question_;
     attempt.address = server_;
     attempt.waits_for_start = awaits_start_;
+    attempt.leaves_silent_server = !question_.is_probe;
     held_.clear();
     if (question_.on_body) {
       attempt.on_body = [this](std::string_view bytes) {

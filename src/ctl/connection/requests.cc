@@ -3,13 +3,11 @@
 // The requests of an Invocation to one server: credentials, redirects and the relay.
 #include <algorithm>
 #include <istream>
-#include <memory>
-#include <mutex>
+#include <optional>
 #include <ostream>
 
 #include "base/go/go_duration.h"
 #include "base/os/await.h"
-#include "base/os/thread.h"
 #include "base/text/base64.h"
 #include "base/text/shell_word.h"
 #include "credentials/saved_credential.h"
@@ -42,48 +40,6 @@ std::string Encode(FormFields form) {
     body += (body.empty() ? "" : "&") + http::Escape(name) + "=" + http::Escape(value);
   }
   return body;
-}
-
-/// Fetch() can time out while the client's thread is still in `on_body`; this waits for that call,
-/// and allows no further one.
-Result<http::ClientResponse> FetchStreamed(http::Client& client, http::ClientRequest request,
-                                           const std::function<bool(std::string_view)>& on_body) {
-  struct Gate {
-    std::mutex mutex;
-    bool is_open = true;
-  };
-  const auto gate = std::make_shared<Gate>();
-  request.on_body = [gate, &on_body](std::string_view bytes) {
-    const std::lock_guard lock(gate->mutex);
-    return gate->is_open && on_body(bytes);
-  };
-  auto response = http::Fetch(client, std::move(request));
-  const std::lock_guard lock(gate->mutex);
-  gate->is_open = false;
-  return response;
-}
-
-Result<http::ClientResponse> FetchAttended(http::Client& client, http::ClientRequest request,
-                                           const Clock& clock,
-                                           const std::function<void()>& meanwhile) {
-  constexpr std::chrono::seconds kMeanwhilePause{1};
-  std::mutex mutex;
-  Condition arrived;
-  bool has_arrived = false;
-  Result<http::ClientResponse> response;
-  Thread fetch("request", [&] {
-    response = http::Fetch(client, std::move(request));
-    const std::lock_guard lock(mutex);
-    has_arrived = true;
-    arrived.NotifyAll();
-  });
-  const auto await = [&] {
-    std::unique_lock lock(mutex);
-    return arrived.WaitUntil(lock, clock.Now() + kMeanwhilePause, [&] { return has_arrived; });
-  };
-  while (!await()) meanwhile();
-  fetch.Join();
-  return response;
 }
 
 /// A failed read has changed nothing, whatever the client or the server calls the failure.
@@ -159,11 +115,7 @@ Result<http::ClientResponse> Invocation::SendOnce(const Question& question, cons
   request.connect_timeout = hop.connect_timeout;
   request.max_response_bytes = question.max_response_bytes;
   request.changes_something = question.changes_something;
-  if (question.on_body) return FetchStreamed(client_, std::move(request), question.on_body);
-  if (question.meanwhile) {
-    return FetchAttended(client_, std::move(request), environment_.clock, question.meanwhile);
-  }
-  return http::Fetch(client_, std::move(request));
+  return FetchAttended(question, hop, std::move(request));
 }
 
 Result<http::ClientResponse> Invocation::SendAuthorized(const Question& question, const Hop& hop) {
@@ -229,6 +181,10 @@ Sent Invocation::Send(const Question& question) {
   const bool is_for_cluster = question.address == kCluster;
   ClusterRoute route = is_for_cluster ? route_ : ClusterRoute();
   route.uses_relay = route_.uses_relay;
+  std::optional<InterruptNote> note;
+  if (!question.is_read() && interrupt_note_.empty()) {
+    note.emplace(*this, "the server may still make the requested change; check before you retry");
+  }
   Sent sent = is_for_cluster || question.awaits_leader ? SendToLeader(*this, question, &route)
                                                        : SendToServer(question, &route);
   if (is_for_cluster) UseRoute(std::move(route));
@@ -288,6 +244,7 @@ Sent Invocation::Attempt(const Question& question, Deadline deadline, ClusterRou
 
 Sent Invocation::SendAndFollow(const Question& question, Deadline deadline, ClusterRoute* route) {
   Hop hop{question.address, question.path, deadline, route->group, route->uses_relay};
+  if (question.leaves_silent_server) hop.watched = route;
   Refusal unfollowed{0, "stopped after 10 redirects", ""};
   for (int redirects = 0; redirects <= kRedirectsMax; ++redirects) {
     auto response = SendAuthorized(question, hop);
@@ -322,11 +279,12 @@ Sent Invocation::ResultOf(const Question& question, const Hop& hop,
   const Destination to{environment_.clock, hop.address, WantedAt(question, hop.address)};
   if (!response) {
     const bool is_overdue = environment_.clock.Now() >= http::OutcomeBy(hop.deadline);
-    Refusal failure = RefusalOf(to, response.error());
+    const Refusal plain{0, response.error().message, hop.address, response.error().code};
+    // A look at what listens there would only wait for a silent server again.
+    const bool is_silent = hop.watched != nullptr && hop.watched->passed_over.contains(hop.address);
+    Refusal failure = is_silent ? plain : RefusalOf(to, response.error());
     // A member that is dying closes its connections as a Raft port does.
-    if (!hop.group.empty() && failure.found.service == http::Service::kNotHttp) {
-      failure = Refusal{0, response.error().message, hop.address, response.error().code};
-    }
+    if (!hop.group.empty() && failure.found.service == http::Service::kNotHttp) failure = plain;
     return tl::unexpected(WithKnownOutcome(question, std::move(failure), is_overdue));
   }
   if (auto refusal = RefusalOf(to, question, *response)) {

@@ -11,6 +11,9 @@
 namespace almanac::ctl {
 namespace {
 
+/// The delay that silent addresses outside the chosen cluster add to every command, in all.
+constexpr std::chrono::milliseconds kStrangerTimeout{250};
+
 /// How well a listed server can take a command, from worst to best.
 enum class ChoiceRank : std::uint8_t { kUnusable, kResponds, kRefusingMember, kMember, kLed };
 
@@ -54,21 +57,43 @@ bool HasListedLeader(Invocation& invocation, const ListedServer& server) {
   return invocation.Send(question).has_value();
 }
 
+/// The listed servers that are no members of the chosen cluster, without those that are silent.
+std::vector<ListedServer> ProbeStrangers(Invocation& invocation,
+                                         const std::vector<ListedServer>& probed,
+                                         ClusterRoute* route) {
+  std::vector<ListedServer> strangers;
+  std::vector<std::string> unprobed;
+  for (const std::string& address : route->listed) {
+    if (std::ranges::count(route->members, address) > 0) continue;
+    const auto known = std::ranges::find(probed, address, &ListedServer::address);
+    if (known == probed.end()) {
+      unprobed.push_back(address);
+    } else {
+      strangers.push_back(*known);
+    }
+  }
+  const auto pongs = invocation.Ping(unprobed, kStrangerTimeout);
+  for (std::size_t i = 0; i < unprobed.size(); ++i) {
+    if (pongs[i] && GroupIn(pongs[i]->headers) != route->group) {
+      strangers.push_back(ProbeListed(invocation, unprobed[i], route));
+    }
+  }
+  return strangers;
+}
+
 /// Fails if a listed server that the chosen cluster omits is in another cluster with a leader.
 CommandResult CheckOneCluster(Invocation& invocation, const ListedServer& chosen,
                               const std::vector<ListedServer>& probed, ClusterRoute* route) {
   if (chosen.rank != ChoiceRank::kLed || chosen.group.empty()) return {};
-  for (const std::string& address : route->listed) {
-    if (std::ranges::count(route->members, address) > 0) continue;
-    const auto known = std::ranges::find(probed, address, &ListedServer::address);
-    const ListedServer other =
-        known == probed.end() ? ProbeListed(invocation, address, route) : *known;
+  for (const ListedServer& other : ProbeStrangers(invocation, probed, route)) {
+    const std::string& address = other.address;
     if (other.group.empty() || other.group == chosen.group) continue;
     if (!HasListedLeader(invocation, other)) {
       // After a recovery this is harmless, but it may also be the real cluster without its quorum.
       invocation.Warn(
           "using the cluster of " + chosen.address + "; " + address +
           " belongs to another one, which has no leader; see docs/tool.md#two-clusters");
+      route->leaderless_stranger = address;
       continue;
     }
     return NewError(
@@ -94,6 +119,23 @@ std::vector<std::string> SplitServers(std::string_view list) {
   }
   if (servers.empty()) servers.emplace_back();
   return servers;
+}
+
+CommandResult RefuseEmptyCluster(const Invocation& invocation) {
+  const std::string& stranger = invocation.route().leaderless_stranger;
+  if (stranger.empty()) return {};
+  return NewError(
+      {false,
+       "-bind lists two clusters: that of " + invocation.flags().bind +
+           " has no data node, and that of " + stranger + " has no leader",
+       "run: " + invocation.Run(stranger, "status") + "; then see docs/tool.md#two-clusters"});
+}
+
+CommandResult CheckChosenClusterIsUsed(Invocation& invocation) {
+  if (invocation.route().leaderless_stranger.empty()) return {};
+  const auto survey = Look(invocation, kCluster);
+  if (!survey) return NewError(survey.error());
+  return survey->cluster.data.empty() ? RefuseEmptyCluster(invocation) : CommandResult();
 }
 
 CommandResult ChooseServer(Invocation& invocation) {

@@ -28,4 +28,10 @@ inline constexpr std::chrono::seconds kChoiceTimeout{3};
 /// two clusters that both have a leader. A single server is not probed.
 [[nodiscard]] CommandResult ChooseServer(Invocation& invocation);
 
+/// The error for a chosen cluster without data nodes, if -bind also lists one without a leader:
+/// that one is probably the real cluster. For commands whose success would hide its outage.
+[[nodiscard]] CommandResult RefuseEmptyCluster(const Invocation& invocation);
+/// The same, but it first asks whether the chosen cluster has a data node.
+[[nodiscard]] CommandResult CheckChosenClusterIsUsed(Invocation& invocation);
+
 }  // namespace almanac::ctl

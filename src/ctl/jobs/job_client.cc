@@ -124,6 +124,8 @@ bool JobClient::IsUploadingTo(NodeId node) {
 JsonReply JobClient::Await(const Watch& watch) {
   const Environment& environment = invocation_.environment();
   const std::string id = std::to_string(watch.job);
+  const InterruptNote note(invocation_, "job " + id + " continues; to stop it, run: " +
+                                            invocation_.RunHere("jobs cancel " + id));
   ProgressReport report(invocation_, {.uses_stderr = watch.uses_stderr, .first_line_after = {}});
   Question question{"GET", kCluster, "/jobs?id=" + id + "&" + watch.query,
                     {},    200,      kJobPollTimeout};

@@ -28,10 +28,10 @@ class ChangeObserver {
                  .first_line_after =
                      invocation.environment().has_reader ? kSilenceOnTerminal : kProgressLinePause,
                  // A bar would cut off the cause of a wait.
-                 .may_draw_bar = false}) {}
+                 .may_draw_bar = false}),
+        note_(invocation, DescribeInterrupt("")) {}
 
   void Observe() {
-    if (!report_.is_due()) return;
     const bool is_copy = change_.path == "/copy-shard";
     for (const boost::json::object& listed : http::JsonObjects(Get("/jobs"), "jobs")) {
       if (http::JsonText(listed, "kind") != (is_copy ? "copy" : "remove") ||
@@ -40,11 +40,29 @@ class ChangeObserver {
       }
       const auto job = Get("/jobs?id=" + NumberText(listed, "id") + "&limit=1");
       const auto tasks = http::JsonObjects(job, "tasks");
-      if (!tasks.empty() && IsOurs(tasks.front())) return report_.Show(ProgressOfJob(job));
+      if (tasks.empty() || !IsOurs(tasks.front())) continue;
+      note_.Set(DescribeInterrupt(NumberText(listed, "id")));
+      return report_.Show(ProgressOfJob(job));
     }
+    note_.Set(DescribeInterrupt(""));
   }
 
  private:
+  /// `job` is empty while none is known: the server may be before it, after it, or need none.
+  [[nodiscard]] std::string DescribeInterrupt(const std::string& job) const {
+    const bool is_forced =
+        std::ranges::count(change_.form, FormFields::value_type("force", "true")) > 0;
+    const std::string text = change_.path.substr(1) + " continues on the server";
+    if (is_forced) return text + ", and no command stops it";
+    const char* wipe = change_.path == "/remove-data" ? ", and then wipes the node" : "";
+    if (!job.empty()) {
+      return text + wipe + "; to stop it, run: " + invocation_.RunHere("jobs cancel " + job);
+    }
+    return text + wipe +
+           "; while it has a job, `jobs cancel <jobID>` stops it; to find that, run: " +
+           invocation_.RunHere("jobs");
+  }
+
   /// Whether the task belongs to this request. Its shard or node identifies it: only one job works
   /// on a shard, and remove-data does not start while a job works on its node.
   [[nodiscard]] bool IsOurs(const boost::json::object& task) const {
@@ -69,6 +87,7 @@ class ChangeObserver {
   Invocation& invocation_;
   const Question& change_;
   ProgressReport report_;
+  InterruptNote note_;
   bool is_refused_ = false;
 };
 
@@ -88,8 +107,7 @@ Answer PostShardChange(Invocation& invocation, const std::string& server, std::s
   question.always_warns = true;
   question.awaits_leader = true;
   ChangeObserver observer(invocation, question);
-  if (invocation.output() == Output::kText)
-    question.meanwhile = [&observer] { observer.Observe(); };
+  question.meanwhile = [&observer] { observer.Observe(); };
   return invocation.Ask(question);
 }
 

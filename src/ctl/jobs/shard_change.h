@@ -14,7 +14,8 @@
 namespace almanac::ctl {
 
 /// POSTs a change that may copy or merge shards of any size, and waits until it is done. Meanwhile
-/// it reports on standard error what the job does or waits for.
+/// it reports on standard error what the job does or waits for. An interrupt cancels nothing, and
+/// says so.
 [[nodiscard]] Answer PostShardChange(Invocation& invocation, const std::string& server,
                                      std::string path, FormFields form);
 /// Failed() for POST /remove-data. If the node was removed nevertheless, the error says so.

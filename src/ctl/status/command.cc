@@ -58,6 +58,9 @@ CommandResult ShowStatus(Invocation& invocation, const CommandFlags& flags,
   if (auto chosen = ChooseServer(invocation); !chosen) return chosen;
   const auto verdict = AskVerdict(invocation);
   if (!verdict) return tl::unexpected(verdict.error());
+  if (http::JsonObjects(verdict->body, "data_nodes").empty()) {
+    if (auto meant = RefuseEmptyCluster(invocation); !meant) return meant;
+  }
   invocation.SetAnswer(boost::json::serialize(verdict->body));
   PrintStatusScreen(
       verdict->body,

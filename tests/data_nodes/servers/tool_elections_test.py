@@ -1,9 +1,9 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Scripts run influxd-ctl while leaders are killed and replaced, with TLS and users.
+"""Scripts run influxd-ctl while leaders are killed, frozen and replaced, with TLS and users.
 
 No command gives a false answer, and only a change may fail, if it says that its outcome is unknown.
-ALMANAC_ELECTIONS sets the number of kills and transfers for each cluster size; the default is 100.
+ALMANAC_ELECTIONS sets the number of kills, freezes and transfers for each cluster size; the default is 100.
 """
 import collections
 import concurrent.futures
@@ -53,14 +53,21 @@ class Elections(unittest.TestCase):
         self.node = cluster.node_id(cluster.data[0])
         self.ending = threading.Event()
         self.outcomes = []
+        self.running = set()
 
     def run_tool(self, line, caller=AS_USER):
         servers = random.sample([server.http for server in self.cluster.nodes], len(self.cluster.nodes))
         # A new leader resumes a comparison only after its grace, so a backup of replicas can last the whole run.
         seconds = pc.patiently(60 + (5 * ELECTIONS if line.startswith("backup") else 0))
-        return subprocess.run([os.path.join(self.cluster.bin_dir, "influxd-ctl"), "-bind", ",".join(servers), *self.tls,
-                               *caller, *line.split()], capture_output=True, text=True, timeout=seconds, check=False,
-                              env={}, stdin=subprocess.DEVNULL)
+        run = object()
+        if not line.startswith("backup -db db"):
+            self.running.add(run)
+        try:
+            return subprocess.run([os.path.join(self.cluster.bin_dir, "influxd-ctl"), "-bind", ",".join(servers),
+                                   *self.tls, *caller, *line.split()], capture_output=True, text=True, timeout=seconds,
+                                  check=False, env={}, stdin=subprocess.DEVNULL)
+        finally:
+            self.running.discard(run)
 
     def read(self, line, caller=AS_USER, statuses=(0,)):
         done = self.run_tool(line, caller)
@@ -143,6 +150,8 @@ class Elections(unittest.TestCase):
         followers = [server for server in self.cluster.nodes if server is not leader]
         if number % 2:
             return self.change(f"transfer-leader {random.choice(followers).http}")
+        if number % 10 == 4:
+            return self.freeze(leader)
         victims = [leader, *random.sample(followers, random.randrange(len(self.cluster.nodes) // 2))]
         for server in victims:
             server.kill()
@@ -150,6 +159,15 @@ class Elections(unittest.TestCase):
         for server in victims:
             server.start()
             pc.wait_for("it is ready", lambda server=server: server.get_json("/ready"), 30, 0.1)
+
+    def freeze(self, leader: pc.Node) -> None:
+        """The commands under way must end while the leader is frozen. Only a backup of replicas may take longer."""
+        leader.pause()
+        try:
+            under_way = set(self.running)
+            pc.wait_for("the commands leave the frozen leader", lambda: not under_way & self.running, 30)
+        finally:
+            leader.resume()
 
     def run_commands(self, size):
         self.form(size)
@@ -160,7 +178,7 @@ class Elections(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor(len(checks) + 1) as pool:
             list(pool.map(self.repeat, (*checks, self.strike)))
         counts = collections.Counter(self.outcomes)
-        print(f"{len(self.cluster.nodes)} servers, {ELECTIONS} kills and transfers: {dict(counts)}")
+        print(f"{len(self.cluster.nodes)} servers, {ELECTIONS} kills, freezes and transfers: {dict(counts)}")
         self.assertGreater(counts["changed"], counts["unknown"])
         self.cluster.check_whole()
 
