@@ -115,8 +115,8 @@ std::string Invocation::FindOtherLeader(const std::string& silent, const Cluster
   servers.insert(route.listed.begin(), route.listed.end());
   servers.erase(silent);
   for (const std::string& server : servers) {
-    const auto status = SendOnce(
-        Question(), Hop{server, "/status", environment_.clock.Now() + kSuccessorTimeout});
+    const auto status =
+        SendOnce(Question(), Hop{server, "/status", environment_.clock.Now() + kSuccessorTimeout});
     if (!status || GroupIn(status->headers) != route.group) continue;
     const boost::json::object body = http::ParseJsonObject(status->body);
     const std::string leader = http::JsonText(body, "leader");

@@ -100,6 +100,9 @@ JsonReply PlanRestOfDrain(JobClient& client, const std::string& node, Duration w
   const Clock& clock = client.invocation().environment().clock;
   ProgressReport report(client.invocation(), {.first_line_after = {}, .may_draw_bar = false});
   const std::string text = node + " has not handed over the continuous queries";
+  const InterruptNote note(client.invocation(), node + " stays draining; to undo that, run: " +
+                                                    client.invocation().RunHere(
+                                                        "drain " + ShellWord(node) + " -cancel"));
   const Instant now = clock.Now();
   JsonReply rest;
   const auto is_over = [&] {
