@@ -159,7 +159,8 @@ class TwoClusters(unittest.TestCase):
                 self.assertIn(f"has no data node, and that of {self.rest[1].http} has no leader",
                               " ".join((done.stdout + done.stderr).split()))
         self.assertFalse(os.path.exists(backup))
-        self.first.execute(wire.encode_command(wire.command("CreateDataNode", HTTPAddr="127.0.0.1:1", TCPAddr="127.0.0.1:2")))
+        data_node = wire.command("CreateDataNode", HTTPAddr="127.0.0.1:1", TCPAddr="127.0.0.1:2")
+        self.first.execute(wire.encode_command(data_node))
         self.assertNotEqual(self.cluster.ctl("status", bind=self.all).returncode, 3)
         self.must("backup", "-strategy", "only-meta", backup)
 

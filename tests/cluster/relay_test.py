@@ -107,8 +107,9 @@ class Secured(unittest.TestCase):
             for node in cluster.nodes:
                 node.kill()
             follower.start()
-            pc.wait_for("it serves a read", lambda: pc.request(follower.http, "GET", "/user", None, kit.bearer("gone"))[0] == 200)
-            change = pc.request(follower.http, "POST", "/execute", harness.create("db"), {**kit.bearer("gone"), **RELAY})
+            gone = kit.bearer("gone")
+            pc.wait_for("it serves a read", lambda: pc.request(follower.http, "GET", "/user", None, gone)[0] == 200)
+            change = pc.request(follower.http, "POST", "/execute", harness.create("db"), {**gone, **RELAY})
             self.assertEqual(change[0], 503)
 
     def test_other_requests_get_the_redirect(self):

@@ -42,7 +42,8 @@ class Interrupts(job_kit.JobCase):
         follower = self.spawn("jobs", "show", "1", "-wait", "1m")
         assert follower.stdout is not None
         follower.stdout.readline()
-        self.assertRegex(self.interrupt(follower), r"^interrupted; job 1 continues; to stop it, run: .* jobs cancel 1\n\Z")
+        self.assertRegex(self.interrupt(follower),
+                         r"^interrupted; job 1 continues; to stop it, run: .* jobs cancel 1\n\Z")
         pc.wait_for("the node is removed", lambda: leaving.tcp not in self.cluster.must("show"), 120, 0.2)
 
     def test_a_cancellation_after_the_disowning_keeps_the_node(self) -> None:
@@ -63,7 +64,8 @@ class Interrupts(job_kit.JobCase):
         self.wait_job(1, "starts", lambda job: job["shards-running"])
         leader.pause()
         self.addCleanup(leader.resume)
-        self.assertRegex(tool.communicate(timeout=pc.patiently(30))[1], "has stopped responding.*\n.*may have been applied")
+        self.assertRegex(tool.communicate(timeout=pc.patiently(30))[1],
+                         "has stopped responding.*\n.*may have been applied")
         self.assertEqual(tool.returncode, 1)
 
 
