@@ -6,6 +6,8 @@ almanac_library(server_copies
           join_plan.cc probe.cc round_pace.cc tail.cc type_check.cc value_batch.cc value_writer.cc
   DEPS almanac_datanode)
 almanac_test(file_copies_test PROGRAM shard_tests
-  SOURCES file_copies_test.cc index_check_test.cc lapse_test.cc merge_join_test.cc read_costs_test.cc
+  SOURCES file_copies_test.cc index_check_test.cc merge_join_test.cc read_costs_test.cc
           rounds_test.cc small_uploads_test.cc value_writer_test.cc witness_test.cc
   DEPS almanac_server_copies almanac_kit_shard_generator almanac_test_node_codec almanac_testing)
+almanac_test(copies_lapse_test PROGRAM shard_tests SOURCES lapse_test.cc
+  DEPS almanac_server_copies almanac_test_node_codec almanac_testing)
