@@ -1896,7 +1896,7 @@ components:
             seconds-left: {type: integer}
           additionalProperties: false
         bytes-per-second: {type: [integer, "null"], description: "The average rate of the job's reads; null while it reads nothing."}
-        transfer-seconds-left: {type: [integer, "null"], description: "An estimate for the remaining reads, without waits; null while the job reads nothing."}
+        transfer-seconds-left: {type: [integer, "null"], description: "An estimate for the remaining reads, without waits; null while the job reads nothing, reads again, or has read much more than expected."}
         uploads-to: {type: array, items: {type: integer}, description: The ids of the data nodes to which a running upload of this job has sent bytes.}
         clears-strays: {type: boolean, description: Its first task merges or deletes a copy on a node that does not own it.}
         waiting: {type: string, description: What the first running task does or waits for.}
@@ -2004,6 +2004,7 @@ components:
         last-copies: {type: array, items: {type: integer}, description: The first 20.}
         doubtful-count: {type: integer, description: "Shards of a node that does not respond, of which the other running owners have no points."}
         keeps-files-because: {type: string}
+        warning: {type: string, description: For truncate-shards.}
       additionalProperties: false
     ShardHealth:
       type: object
@@ -2055,7 +2056,7 @@ components:
               id: {type: integer}
               database: {type: string}
               retention-policy: {type: string}
-              health: {enum: [under-replicated, unavailable, ownerless, healthy], description: A healthy shard is listed for its conflicts or its problem.}
+              health: {enum: [under-replicated, unavailable, ownerless, healthy, lost], description: A healthy shard is listed for its conflicts or its problem. A lost one has only later points.}
               wanted: {type: integer, description: The replication factor or the number of data nodes if that is lower.}
               replicas: {type: array, items: {type: string}, description: TCP addresses of the owners that count.}
               down: {type: array, items: {type: string}}
