@@ -39,14 +39,9 @@ http::ByteStreamOptions StreamOptions(const server::MetaConfig& config) {
   return {config.data_use_tls, TlsOf(config), ConnectTimeoutOf(config)};
 }
 
-server::CensusRole CensusRoleOf(const server::Member& member) {
-  const consensus::Leadership leadership = member.leadership();
-  if (leadership.leader == RaftId() ||
-      member.readability() != server::Member::Readability::kFresh) {
-    return server::CensusRole::kOutdated;
-  }
-  return leadership.role == consensus::Role::kLeader ? server::CensusRole::kLeader
-                                                     : server::CensusRole::kFollower;
+bool IsCurrent(const server::Member& member) {
+  return member.leadership().leader != RaftId() &&
+         member.readability() == server::Member::Readability::kFresh;
 }
 
 datanode::FileHistory HistoryAt(const store::Store& store, const std::string& address,
@@ -105,6 +100,7 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       witness_(observer_, std::bind_front(HistoryAt, std::cref(env.store))),
       files_(datanode::Client(env.clock, job_dialer_, stop_.get_token()), witness_,
              {env.shards.merge_read_rate, env.shards.merge_write_rate}),
+      terms_(env.store, env.clock),
       job_store_(env.store, env.clock),
       jobs_(env.shards,
             {job_store_, files_, observer_, env.clock, env.random,
@@ -118,7 +114,8 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
                server::fitness::UpdateTally,
                [this](const server::CensusReport& report) { adopter_.Observe(report); },
                [this](ShardId shard, NodeId node) { return adopter_.IsRefused(shard, node); },
-               [&member = env.member] { return CensusRoleOf(member); },
+               [&member = env.member] { return IsCurrent(member); },
+               [this] { return terms_.current(); },
                [this](NodeId node) { return jobs_.IsUploadingTo(node); },
                WatchesActivity(env.shards), env.find_wrong_clocks, env.is_dns_failing}),
       verified_files_(rpc_, witness_, {env.shards.verify_rate, 0},

@@ -61,6 +61,7 @@ class DataNodeParts {
   DataNodeParts(const DataNodeParts&) = delete;
   DataNodeParts& operator=(const DataNodeParts&) = delete;
 
+  [[nodiscard]] store::TermWatch& terms() { return terms_; }
   [[nodiscard]] server::Census& census() { return census_; }
   [[nodiscard]] server::JobDriver& jobs() { return jobs_; }
   [[nodiscard]] server::DeleteWatch& deletes() { return deletes_; }
@@ -97,6 +98,7 @@ class DataNodeParts {
   datanode::NodeObserver observer_;
   datanode::Witness witness_;
   server::copies::FileCopies files_;
+  store::TermWatch terms_;
   server::ReplicatedJobStore job_store_;
   server::JobDriver jobs_;
   datanode::HttpDataNodeProbe probe_;

@@ -329,6 +329,7 @@ Result<Duration> MetaNode::Tick() {
   parts_->tie_breakers.Tick();
   parts_->expiries.Tick();
   parts_->reads.Tick(parts_->servers.handicaps());
+  parts_->data_nodes.terms().Tick();
   parts_->data_nodes.census().Tick();
   parts_->data_nodes.jobs().Tick();
   parts_->data_nodes.verifier().Tick();

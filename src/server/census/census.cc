@@ -109,7 +109,10 @@ std::shared_ptr<const CensusReport> Census::report() const {
   return report_;
 }
 
-CensusRole Census::role() const { return env_.role ? env_.role() : CensusRole::kFollower; }
+std::shared_ptr<Census::TermState> Census::CurrentTerm() const {
+  const auto term = env_.term && IsCurrent() ? env_.term() : nullptr;
+  return term ? term->Keep<TermState>(term->began_at()) : nullptr;
+}
 
 Census::ReportResult Census::Outcome() const {
   if (is_stopped_) return Fail(ErrorCode::kClosed, "this server is stopping");
@@ -181,6 +184,7 @@ PresenceTracker Census::TrackerNow(const Contact& contact) const {
 
 Certainty Census::AbsenceSince(const DataNodeReport& node) const {
   const bool is_marked = RecordedEpoch(*env_.store.view()->cluster, node.node.id) != 0;
+  const auto term = CurrentTerm();
   const std::lock_guard lock(mutex_);
   const auto found = contacts_.find(node.node.id);
   if (found == contacts_.end() || found->second->node.tcp_address != node.node.tcp_address) {
@@ -191,8 +195,7 @@ Certainty Census::AbsenceSince(const DataNodeReport& node) const {
   // this leader's check. Without statistics, no check is possible.
   const auto since = members_since_.find(node.node.id);
   const Instant now = env_.clock.Now();
-  // Just after an election, the last report is still a follower's, which has no review.
-  const Instant elected = report_->review ? report_->leads_since : now;
+  const Instant elected = term ? term->leads_since : now;
   const bool is_inherited =
       since != members_since_.end() && since->second < elected && now < elected + kFirstCheckMax;
   presence.is_checked =
@@ -201,10 +204,11 @@ Certainty Census::AbsenceSince(const DataNodeReport& node) const {
 }
 
 void Census::NoteGatewayRequest(NodeId id, std::uint64_t start) {
+  const auto term = CurrentTerm();
   const std::lock_guard lock(mutex_);
   if (!contacts_.contains(id)) return;
   contacts_[id]->tracker.NoteGatewayRequest(env_.clock.Now(), start);
-  contacts_[id]->gateway_silent_since.reset();
+  if (term) term->gateway_silent_since.erase(id);
 }
 
 void Census::Meet(NodeId id) {
@@ -234,27 +238,25 @@ void Census::Tick() {
   const auto view = env_.store.view();
   const std::vector<model::Node>& nodes = view->cluster->public_state().data_nodes->nodes;
   NoteMembers(nodes);
-  const Instant due = next_round_.load();
-  if (due == Instant::max()) return;
+  if (round_.is_running()) return;
   const auto last = report();
   if (nodes.empty() && last->nodes.empty() && last->shards->total == 0) return;
-  const Circumstances now{role(), nodes.size(), nodes.empty() ? NodeId() : nodes.back().id};
+  const auto term = CurrentTerm();
+  const Circumstances now{IsCurrent(), term ? std::optional(term->leads_since) : std::nullopt,
+                          nodes.size(), nodes.empty() ? NodeId() : nodes.back().id};
   const bool has_absence = HasNewAbsence();
   const bool has_changed = std::exchange(circumstances_, now) != now || has_absence;
-  if (!has_changed && env_.clock.Now() < due) return;
-  next_round_ = Instant::max();
-  const bool is_submitted = rounds_.Submit([this, has_changed] {
+  if (!has_changed && !round_.IsDue()) return;
+  round_.Start([this, has_changed] {
     if (has_changed) Publish();
     BackgroundRound();
     const auto ended = report();
     const bool is_urgent = std::ranges::any_of(ended->nodes, [&](const DataNodeReport& node) {
       return node.is_starting || IsHeldForCatchUp(node, ended->taken_at);
     });
-    next_round_ =
-        env_.clock.Now() + std::max<Duration>(is_urgent ? kBetweenUrgentRounds : kBetweenRounds,
-                                              tally_took_.load() * kPausePerPass);
+    return std::max<Duration>(is_urgent ? kBetweenUrgentRounds : kBetweenRounds,
+                              tally_took_.load() * kPausePerPass);
   });
-  if (!is_submitted) next_round_ = env_.clock.Now() + kBetweenRounds;
 }
 
 void Census::Stop() {
@@ -279,7 +281,7 @@ void Census::BackgroundRound() {
   Publish();
 }
 
-DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
+DataNodeReport Census::Describe(const model::Node& node, bool is_receiving, TermState* term) {
   DataNodeReport out;
   out.node = node;
   const auto found = contacts_.find(node.id);
@@ -313,12 +315,11 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
   if (out.is_unresolved) out.problem = "DNS gives no answer for its name";
   out.incarnation = contact.tracker.link();
   out.gateway_start = contact.tracker.gateway_start();
-  if (leads_since_ && out.gateway_start && out.state != DataNodeState::kDown) {
-    const Instant since = contact.gateway_silent_since.value_or(now);
-    contact.gateway_silent_since = since;
+  if (term != nullptr && out.gateway_start && out.state != DataNodeState::kDown) {
+    const Instant since = term->gateway_silent_since.try_emplace(node.id, now).first->second;
     out.is_gateway_silent = now - since >= kGatewaySilenceMax;
-  } else {
-    contact.gateway_silent_since.reset();
+  } else if (term != nullptr) {
+    term->gateway_silent_since.erase(node.id);
   }
   out.certificate_expiry = env_.nodes.CertificateExpiry(node.tcp_address);
   out.last_contact = contact.last_contact;
@@ -326,9 +327,9 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
   out.uploaded_at = contact.uploaded_at;
   out.listing = contact.listing;
   if (auto read = env_.nodes.LastStatistics(node.tcp_address);
-      leads_since_ && read.value && StartOf(*read.value) != 0 &&
+      term != nullptr && read.value && StartOf(*read.value) != 0 &&
       read.incarnation == out.incarnation &&
-      read.asked_at >= std::max(leads_since_, out.presence.returned_at)) {
+      read.asked_at >= std::max(std::optional(term->leads_since), out.presence.returned_at)) {
     out.reading = std::move(read);
   }
   return out;
@@ -337,24 +338,24 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving) {
 void Census::Publish() {
   const std::lock_guard turn(publishing_);
   if (is_stopped_) return;
-  // Read the role first, so that a role of "caught up" also holds for the metadata read next.
-  const CensusRole current_role = role();
+  // Ask first, so that "caught up" also holds for the metadata read next.
+  const bool is_current = IsCurrent();
+  const auto term = is_current ? CurrentTerm() : nullptr;
   CensusReport next{env_.store.view()->cluster, {}, nullptr, env_.clock.Now()};
-  next.is_current = current_role != CensusRole::kOutdated;
+  next.is_current = is_current;
   next.taken_at_wall = env_.clock.WallNow();
-  next.leads_since = next.taken_at;
-  if (current_role == CensusRole::kLeader) {
-    if (!leads_since_) Hurry();  // The review of the copies needs listings of this term.
-    leads_since_ = next.leads_since = leads_since_.value_or(next.taken_at);
-  } else {
-    leads_since_.reset();
+  next.leads_since = term ? term->leads_since : next.taken_at;
+  // The review of the copies needs listings of this term.
+  if (const auto last = report();
+      term && (!last->review || last->leads_since != next.leads_since)) {
+    Hurry();
   }
   const bool is_restoring = IsRestoreRunning(*next.cluster, next.taken_at_wall);
   std::map<NodeId, decltype(Contact::responses)> responses;
   for (const model::Node& node : next.cluster->public_state().data_nodes->nodes) {
     const bool is_receiving = is_restoring || (env_.is_uploading && env_.is_uploading(node.id));
     const std::lock_guard lock(mutex_);
-    next.nodes.push_back(Describe(node, is_receiving));
+    next.nodes.push_back(Describe(node, is_receiving, term.get()));
     next.nodes.back().is_in_maintenance =
         model::IsInMaintenance(*next.cluster, node.id, next.taken_at_wall);
     if (contacts_.contains(node.id)) responses[node.id].swap(contacts_[node.id]->responses);
@@ -365,11 +366,11 @@ void Census::Publish() {
       watch_.Observe(node, std::move(statistics), timing, next);
     }
   }
-  if (current_role == CensusRole::kLeader) watch_.Fill(&next);
-  if (current_role == CensusRole::kLeader && env_.watches_activity) catch_up_.Fill(&next);
+  if (term) watch_.Fill(&next);
+  if (term && env_.watches_activity) catch_up_.Fill(&next);
   // If a node returns empty, only new listings of the others show which young shards have points.
-  if (current_role == CensusRole::kLeader && HasAnyLeft(*report(), next)) Hurry();
-  ClassifyShards(&next);
+  if (term && HasAnyLeft(*report(), next)) Hurry();
+  ClassifyShards(&next, term != nullptr);
   const auto published = std::make_shared<const CensusReport>(std::move(next));
   {
     const std::lock_guard lock(mutex_);
@@ -378,7 +379,7 @@ void Census::Publish() {
   if (env_.on_round) env_.on_round(*published);
 }
 
-void Census::ClassifyShards(CensusReport* draft) {
+void Census::ClassifyShards(CensusReport* draft, bool leads) {
   CensusReport& next = *draft;
   const auto last = report();
   const Instant began = env_.clock.Now();
@@ -389,7 +390,7 @@ void Census::ClassifyShards(CensusReport* draft) {
       copy.is_refused = env_.is_copy_refused && env_.is_copy_refused(copy.shard, node.node.id);
     }
   }
-  if (leads_since_) {
+  if (leads) {
     review_ = next.review = std::make_shared<const CopyReview>(ReviewCopies(*review_, next));
   }
   next.shards = env_.tally(*last, next);

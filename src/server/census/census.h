@@ -22,6 +22,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/os/periodic_task.h"
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
 #include "datanode/data_node_status.h"
@@ -30,15 +31,10 @@
 #include "server/census/activity_watch.h"
 #include "server/census/catch_up_watch.h"
 #include "server/census/census_report.h"
+#include "store/leader_term.h"
 #include "store/store.h"
 
 namespace almanac::server {
-
-enum class CensusRole : std::uint8_t {
-  kOutdated,  ///< The server has no leader, or has not caught up.
-  kFollower,
-  kLeader,
-};
 
 /// Whether a node's statistics may be read again at once. kSparing skips a node until the pause
 /// after its last read has ended (datanode::NodeObserver::PauseBefore).
@@ -62,7 +58,10 @@ struct CensusEnvironment {
   std::function<void(const CensusReport&)> on_round = nullptr;
   /// Returns the value of UnownedCopy::is_refused for a copy. It must not block.
   std::function<bool(ShardId, NodeId)> is_copy_refused = nullptr;
-  std::function<CensusRole()> role = nullptr;  ///< Must not block.
+  /// Whether the server has a leader, and has caught up. Must not block.
+  std::function<bool()> is_current = nullptr;
+  /// As store::TermWatch::current(). Without it, the server never leads.
+  std::function<std::shared_ptr<store::LeaderTerm>()> term = nullptr;
   /// Whether a job of this server is uploading to the node. Must not block.
   std::function<bool(NodeId)> is_uploading = nullptr;
   bool watches_activity = false;  ///< The leader reads the statistics periodically.
@@ -154,8 +153,6 @@ class Census {
     std::optional<WallTime> last_contact;
     std::optional<Instant> down_since;
     std::optional<Instant> uploaded_at;
-    /// Since then, this server has expected a request of the node's gateway, and has got none.
-    std::optional<Instant> gateway_silent_since;
     std::shared_ptr<const ShardListing> listing;
     /// Statistics that no report has taken yet.
     std::vector<std::pair<datanode::NodeStatistics, CallTiming>> responses;
@@ -163,24 +160,37 @@ class Census {
     [[nodiscard]] const Presence& presence() const { return tracker.presence(); }
   };
   using ContactPtr = std::shared_ptr<Contact>;
-  /// A change of these starts a round at once: the role, the number of data nodes, their last id.
-  using Circumstances = std::tuple<CensusRole, std::size_t, NodeId>;
+  /// What the census keeps for one term.
+  struct TermState {
+    explicit TermState(Instant began_at) : leads_since(began_at) {}
+
+    const Instant leads_since;
+    /// Since then, the leader has expected a request of the node's gateway, and has got none.
+    /// Guarded by mutex_.
+    std::map<NodeId, Instant> gateway_silent_since;
+  };
+  /// A change of these starts a round at once: whether the server is current, the start of its
+  /// term, the number of data nodes, and their last id.
+  using Circumstances = std::tuple<bool, std::optional<Instant>, std::size_t, NodeId>;
 
   // census.cc
-  [[nodiscard]] CensusRole role() const;
+  [[nodiscard]] bool IsCurrent() const { return !env_.is_current || env_.is_current(); }
+  /// Null unless this server leads.
+  [[nodiscard]] std::shared_ptr<TermState> CurrentTerm() const;
   void BackgroundRound();
   /// Lists the shards of every node. If a listing may predate a shard's first write, it waits for
   /// kFirstWriteSpread and lists them once more, provided that the deadline allows it.
   void ListEverything(Duration patience, Deadline deadline);
   [[nodiscard]] ReportResult Outcome() const;
   /// Sets what follows from the listings and the metadata.
-  void ClassifyShards(CensusReport* draft);
+  void ClassifyShards(CensusReport* draft, bool leads);
   /// Whether a node has left or gone down since the last report.
   [[nodiscard]] bool HasNewAbsence();
   void NoteMembers(const std::vector<model::Node>& nodes);
   /// These two need mutex_. The first returns the tracker after a look at the link.
   [[nodiscard]] PresenceTracker TrackerNow(const Contact& contact) const;
-  [[nodiscard]] DataNodeReport Describe(const model::Node& node, bool is_receiving);
+  [[nodiscard]] DataNodeReport Describe(const model::Node& node, bool is_receiving,
+                                        TermState* term);
 
   // census_calls.cc
   void UpdateContacts();
@@ -216,18 +226,17 @@ class Census {
   std::atomic<bool> is_stopped_{false};
   std::stop_source stop_;
   std::atomic<bool> is_hurried_{false};
-  /// Instant::max() while a background round is queued or running.
-  std::atomic<Instant> next_round_{Instant::min()};
   Circumstances circumstances_{};  ///< Of the last background round. Confined to Tick().
 
   Instant incarnation_check_due_ = Instant::min();  ///< Confined to Tick().
 
-  WaitableMutex publishing_;  ///< Guards the next five. Never held while waiting for a node.
+  WaitableMutex publishing_;  ///< Guards the next four. Never held while waiting for a node.
   Digest contacts_digest_{};  ///< Of the metadata that `contacts_` were made from.
-  std::optional<Instant> leads_since_;
+  /// Outlives a term for the hangs and missed writes that it has seen, but forgets its readings.
   ActivityWatch watch_{env_.watches_activity};
   CatchUpWatch catch_up_;
-  std::shared_ptr<const CopyReview> review_;  ///< The newest one, even from an earlier term.
+  /// Outlives a term, because a finding that was not committed is still a reason for suspicion.
+  std::shared_ptr<const CopyReview> review_;
   std::atomic<Duration> tally_took_{};
 
   mutable std::mutex mutex_;  ///< Guards the next three, and the fields of each Contact but `node`.
@@ -237,6 +246,7 @@ class Census {
   Condition answered_;
 
   WorkerPool rounds_;
+  PeriodicTask round_{rounds_, env_.clock};
   WorkerPool calls_;
   WorkerPool reads_;  ///< Separate from calls_, so that hung HTTP ports delay no ping.
 };

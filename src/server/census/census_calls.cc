@@ -269,7 +269,7 @@ bool Census::IsActivityDue(const Contact& contact, Instant now) const {
 }
 
 bool Census::AskActivity(Instant not_before, Urgency urgency, Deadline deadline, NodeId only) {
-  if (role() != CensusRole::kLeader) return false;
+  if (!CurrentTerm()) return false;
   const Instant began = env_.clock.Now();
   std::unique_lock lock(mutex_);
   std::map<ContactPtr, Instant> awaited;  // Each maps to the earliest acceptable read time.

@@ -147,9 +147,9 @@ class SimCluster {
     running_.erase(number);
   }
   void StartServer(Endpoint number) {
-    using enum server::CensusRole;
+    using enum Role;
     Server* server = running_[number] = &servers_.emplace_back(
-        ServerEnvironment{world_, store_, announcements_, hosts, settings_,
+        ServerEnvironment{world_, store_, terms_, announcements_, hosts, settings_,
                           std::bind_front(&SimCluster::ExecuteOrDie, this)},
         [this, number] {
           return leader_ == 0 ? kOutdated : leader_ == number ? kLeader : kFollower;
@@ -257,6 +257,7 @@ class SimCluster {
   const Settings settings_;
   SimHttp http_;
   store::Store store_{{}, world_.clock(), world_.random()};
+  store::TermWatch terms_{store_, world_.clock()};
   std::shared_ptr<SingleNodeConsensus> consensus_;
   server::AnnouncementTable announcements_{"", seconds(30), world_.clock(),
                                            [] { return server::AnnouncementTable::Addresses(); }};

@@ -35,27 +35,32 @@ struct Settings {
 struct ServerEnvironment {
   SimWorld& world;
   store::Store& store;
+  store::TermWatch& terms;
   const server::AnnouncementTable& announcements;
   std::deque<Host>& hosts;
   Settings settings;
   std::function<Result<store::Executed>(const model::Command&)> execute;
 };
 
+enum class Role : std::uint8_t { kOutdated, kFollower, kLeader };
+
 class Server final : public datanode::NodeCalls, public server::JobStore {
  public:
-  Server(ServerEnvironment environment, std::function<server::CensusRole()> role)
+  Server(ServerEnvironment environment, std::function<Role()> role)
       : env_(std::move(environment)),
         clock_(env_.world.clock()),
         role_(std::move(role)),
         observer_(clock_, *this, [this] { return server::AddressesOfDataNodes(*cluster()); }),
-        census_({.store = env_.store,
-                 .announcements = env_.announcements,
-                 .nodes = observer_,
-                 .ping = [this](const std::string& address) { return Ping(address); },
-                 .clock = clock_,
-                 .tally = server::fitness::UpdateTally,
-                 .role = [this] { return role_(); },
-                 .watches_activity = env_.settings.reads_statistics}),
+        census_(
+            {.store = env_.store,
+             .announcements = env_.announcements,
+             .nodes = observer_,
+             .ping = [this](const std::string& address) { return Ping(address); },
+             .clock = clock_,
+             .tally = server::fitness::UpdateTally,
+             .is_current = [this] { return role_() != Role::kOutdated; },
+             .term = [this] { return role_() == Role::kLeader ? env_.terms.current() : nullptr; },
+             .watches_activity = env_.settings.reads_statistics}),
         desk_(env_.store, census_, clock_),
         returns_(/*refills=*/false,
                  {*this, census_, observer_, CallsTo(env_.hosts), clock_, env_.world.random()}),
@@ -72,7 +77,7 @@ class Server final : public datanode::NodeCalls, public server::JobStore {
     return env_.store.view()->cluster;
   }
   [[nodiscard]] std::optional<Term> leading_term() const override {
-    if (role_() != server::CensusRole::kLeader) return std::nullopt;
+    if (role_() != Role::kLeader) return std::nullopt;
     return env_.store.consensus()->leadership().term;
   }
   Result<store::Executed> Execute(const model::Command& command) override {
@@ -90,7 +95,7 @@ class Server final : public datanode::NodeCalls, public server::JobStore {
   }
   /// Its running calls still end, but it commits nothing more.
   void Kill() {
-    role_ = [] { return server::CensusRole::kOutdated; };
+    role_ = [] { return Role::kOutdated; };
     verifier_.Tick();
   }
   void Stop() {
@@ -113,7 +118,7 @@ class Server final : public datanode::NodeCalls, public server::JobStore {
       return ParseUnsigned(form.Get(name).value_or(""));
     };
     const NodeId id = HostAt(std::string(form.Get("node").value_or(""))).id;
-    if (role_() != server::CensusRole::kLeader || id == NodeId()) {
+    if (role_() != Role::kLeader || id == NodeId()) {
       return respond(Fail(ErrorCode::kUnavailable, "cannot judge the node"));
     }
     desk_.Hold({id, number("start").value_or(0), number("known"), respond});
@@ -193,7 +198,7 @@ class Server final : public datanode::NodeCalls, public server::JobStore {
 
   const ServerEnvironment env_;
   const Clock& clock_;
-  std::function<server::CensusRole()> role_;
+  std::function<Role()> role_;
   datanode::NodeObserver observer_;
   server::Census census_;
   server::VerdictDesk desk_;
