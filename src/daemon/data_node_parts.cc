@@ -7,7 +7,7 @@
 
 #include "base/os/socket.h"
 #include "model/lookups.h"
-#include "server/fitness/standing.h"
+#include "server/census/file_notes.h"
 #include "tls/context.h"
 
 namespace almanac::apps {
@@ -50,10 +50,6 @@ datanode::FileHistory HistoryAt(const store::Store& store, const std::string& ad
   const model::Node* node = model::FindDataNode(*cluster, address);
   return node == nullptr ? datanode::FileHistory()
                          : server::HistoryOfFiles(*cluster, node->id, shard);
-}
-
-bool WatchesActivity(const server::ShardsConfig& shards) {
-  return shards.node_statistics == "auto" ? shards.verifies() : shards.node_statistics == "on";
 }
 
 }  // namespace
@@ -100,44 +96,33 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       witness_(observer_, std::bind_front(HistoryAt, std::cref(env.store))),
       files_(datanode::Client(env.clock, job_dialer_, stop_.get_token()), witness_,
              {env.shards.merge_read_rate, env.shards.merge_write_rate}),
-      terms_(env.store, env.clock),
-      job_store_(env.store, env.clock),
-      jobs_(env.shards,
-            {job_store_, files_, observer_, env.clock, env.random,
-             [this] { return census_.report(); },
-             [this](NodeId node) { return losses_.WhyUnconfirmed(node); }},
-            3 * config.election_timeout),
-      probe_(client_, config.data_use_tls ? "https" : "http", env.clock),
-      adopter_({env.store, files_, observer_, env.clock, stop_.get_token()}),
-      census_({env.store, env.announcements, observer_,
-               [this](const std::string& address) { return probe_.Ping(address); }, env.clock,
-               server::fitness::UpdateTally,
-               [this](const server::CensusReport& report) { adopter_.Observe(report); },
-               [this](ShardId shard, NodeId node) { return adopter_.IsRefused(shard, node); },
-               [&member = env.member] { return IsCurrent(member); },
-               [this] { return terms_.current(); },
-               [this](NodeId node) { return jobs_.IsUploadingTo(node); },
-               WatchesActivity(env.shards), env.find_wrong_clocks, env.is_dns_failing}),
       verified_files_(rpc_, witness_, {env.shards.verify_rate, 0},
                       {.shared_bytes = kVerificationMemory}),
-      deletes_({env.clock, [&member = env.member] { return member.leadership().is_serving; },
-                [this] { return census_.report(); },
-                [this](const std::string& address) { return rpc_.ListDeletes(address); }}),
-      verifier_(env.shards, {job_store_, verified_files_, files_, env.clock,
-                             [this] { return census_.report(); }, [this] { census_.Hurry(); },
-                             [this](Instant not_before, bool is_urgent) {
-                               return census_.RefreshActivity(
-                                   not_before, is_urgent ? server::Urgency::kAtOnce
-                                                         : server::Urgency::kSparing);
-                             },
-                             [this](Instant since) { return deletes_.FindDeleting(since); }}),
-      losses_(env.shards.auto_refill,
-              {job_store_, census_, observer_, server::DiskCalls::Through(rpc_), env.clock,
-               env.random, rpc_.stop()}),
+      probe_(client_, config.data_use_tls ? "https" : "http", env.clock),
+      adopter_({env.store, files_, observer_, env.clock, stop_.get_token()}),
+      supervisor_(
+          env.shards, 3 * config.election_timeout,
+          {.store = env.store,
+           .announcements = env.announcements,
+           .clock = env.clock,
+           .random = env.random,
+           .background = env.background,
+           .nodes = observer_,
+           .copies = files_,
+           .paced_copies = verified_files_,
+           .disks = server::DiskCalls::Through(rpc_),
+           .ping = [this](const std::string& address) { return probe_.Ping(address); },
+           .list_deletes = [this](const std::string& address) { return rpc_.ListDeletes(address); },
+           .is_current = [&member = env.member] { return IsCurrent(member); },
+           .on_round = std::bind_front(&server::Adopter::Observe, &adopter_),
+           .is_copy_refused = std::bind_front(&server::Adopter::IsRefused, &adopter_),
+           .find_wrong_clocks = env.find_wrong_clocks,
+           .is_dns_failing = env.is_dns_failing,
+           .stop = stop_.get_token()}),
       shards_({.store = env.store,
                .rpc = rpc_,
                .nodes = observer_,
-               .census = census_,
+               .census = supervisor_.census(),
                .copies = files_,
                .clock = env.clock,
                .stop = stop_.get_token(),
@@ -165,12 +150,8 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
 void DataNodeParts::Stop() {
   stop_.request_stop();
   client_.Stop();
-  census_.Stop();
-  verifier_.Stop();
-  deletes_.Stop();
+  supervisor_.Stop();
   adopter_.Stop();
-  losses_.Stop();
-  jobs_.Stop();
   pool_.Stop();
   copies_.Stop();
   calls_.Stop();

@@ -15,19 +15,15 @@
 #include "base/error.h"
 #include "base/os/thread.h"
 #include "config/config.h"
+#include "daemon/supervisor.h"
 #include "datanode/client.h"
 #include "datanode/spare_dialer.h"
 #include "http/client/client.h"
 #include "server/api/api_context.h"
-#include "server/census/census.h"
 #include "server/nodes/data_nodes.h"
 #include "server/shards/copies/file_copies.h"
-#include "server/shards/disks/return_watch.h"
-#include "server/shards/driver/job_driver.h"
 #include "server/shards/orders/adoption.h"
 #include "server/shards/orders/shard_moves.h"
-#include "server/shards/verify/delete_watch.h"
-#include "server/shards/verify/verifier.h"
 #include "server/watch/departed_hosts.h"
 
 namespace almanac::apps {
@@ -49,6 +45,7 @@ struct DataNodeEnvironment {
   std::function<server::DepartedHosts::Addresses(const std::string&)> look_up;
   const server::ShardsConfig& shards;
   Random& random;
+  WorkerPool& background;  ///< As in SupervisorEffects.
   /// These two are for the census.
   std::function<std::map<NodeId, Duration>()> find_wrong_clocks;
   server::DnsCheck is_dns_failing;
@@ -61,12 +58,7 @@ class DataNodeParts {
   DataNodeParts(const DataNodeParts&) = delete;
   DataNodeParts& operator=(const DataNodeParts&) = delete;
 
-  [[nodiscard]] store::TermWatch& terms() { return terms_; }
-  [[nodiscard]] server::Census& census() { return census_; }
-  [[nodiscard]] server::JobDriver& jobs() { return jobs_; }
-  [[nodiscard]] server::DeleteWatch& deletes() { return deletes_; }
-  [[nodiscard]] server::Verifier& verifier() { return verifier_; }
-  [[nodiscard]] server::ReturnWatch& losses() { return losses_; }
+  [[nodiscard]] Supervisor& supervisor() { return supervisor_; }
   [[nodiscard]] server::ConnectionProbe connection_probe() const {
     return std::bind_front(&datanode::Client::TestConnection, &rpc_);
   }
@@ -98,16 +90,10 @@ class DataNodeParts {
   datanode::NodeObserver observer_;
   datanode::Witness witness_;
   server::copies::FileCopies files_;
-  store::TermWatch terms_;
-  server::ReplicatedJobStore job_store_;
-  server::JobDriver jobs_;
+  server::copies::FileCopies verified_files_;
   datanode::HttpDataNodeProbe probe_;
   server::Adopter adopter_;
-  server::Census census_;
-  server::copies::FileCopies verified_files_;
-  server::DeleteWatch deletes_;
-  server::Verifier verifier_;
-  server::ReturnWatch losses_;
+  Supervisor supervisor_;
   server::ShardMoves shards_;
   server::DataNodes nodes_;
   server::HeldCopiesQuestion held_;

@@ -19,7 +19,6 @@
 #include "server/api/api.h"
 #include "server/failover/data_node_requests.h"
 #include "server/health/expiry_guard.h"
-#include "server/health/observer.h"
 #include "server/health/server_watch.h"
 #include "server/leases/leases.h"
 #include "server/membership/cluster_members.h"
@@ -117,13 +116,12 @@ struct MetaNode::Parts {
   MembershipParts membership;
   server::UpgradeGate upgrade;
   ReadParts reads;
-  server::Leases leases;
   server::HostClockReader host_clocks;
   DataNodeParts data_nodes;
-  server::VerdictDesk verdicts;
+  Supervisor& supervisor;
+  server::Leases leases;
   server::JobStarter job_starter;
   server::SelfHealer healer;
-  server::Observer observer;
   server::ServerWatch servers;
   server::TieBreakers tie_breakers;
   server::ExpiryGuard expiries;
@@ -161,27 +159,26 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
                   env.clock, env.random, env.resolve, env.probe, env.peers, options.scheme}),
       upgrade({store, membership.member(), membership.actions(), peers, env.pools.own, env.clock}),
       reads({store, membership.member(), peers, env.pools.questions, env.clock}, env.loops),
-      leases(store, config.meta.lease_duration, env.clock,
-             [this] { return data_nodes.census().report(); }),
       host_clocks({store,
                    membership.member(),
-                   [this](const model::Node& node) { return data_nodes.census().IsKnown(node); },
+                   [this](const model::Node& node) { return supervisor.census().IsKnown(node); },
                    {env.peers, options.scheme},
                    {env.data_nodes, config.meta.data_use_tls ? "https" : "http"},
                    env.clock}),
       data_nodes(config.meta,
                  {store, membership.member(), announcements, env.data_nodes, env.clock, env.look_up,
-                  config.shards, env.random, [this] { return FindWrongClocks(host_clocks.Read()); },
-                  env.is_dns_failing}),
-      verdicts(store, data_nodes.census(), env.clock),
-      job_starter({store, data_nodes.census(), data_nodes.jobs(), data_nodes.verifier(), env.clock,
+                  config.shards, env.random, env.pools.own,
+                  [this] { return FindWrongClocks(host_clocks.Read()); }, env.is_dns_failing}),
+      supervisor(data_nodes.supervisor()),
+      leases(store, supervisor.terms(), config.meta.lease_duration, env.clock,
+             [this] { return supervisor.census().report(); }),
+      job_starter({store, supervisor.census(), supervisor.jobs(), supervisor.verifier(), env.clock,
                    config.shards.capacity_percent, data_nodes.connection_probe()}),
       healer(config.shards.heal_after,
-             {store, membership.member(), data_nodes.census(), job_starter, env.clock}),
-      observer(store, data_nodes.census(), env.pools.own, env.clock),
+             {store, membership.member(), supervisor.census(), job_starter, env.clock}),
       servers({{membership.member(), store, peers, env.clock},
                announcements,
-               data_nodes.census(),
+               supervisor.census(),
                env.measurements,
                {env.peers, options.scheme},
                {env.data_nodes, config.meta.data_use_tls ? "https" : "http"},
@@ -195,7 +192,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
                     env.resolve,
                     env.probe,
                     config.meta.tie_breaker}),
-      expiries({store, data_nodes.census(), host_clocks, env.pools.own, env.clock}),
+      expiries({store, supervisor.census(), host_clocks, env.pools.own, env.clock}),
       gossip({[this] { return OwnAnnouncement(options, environment, servers, config.meta); },
               options.scheme, config.meta.gossip_frequency},
              {store, announcements, env.peers, credential, env.pools.own, env.clock, env.random}),
@@ -210,9 +207,9 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
           .access = {auth, passwords, config.meta.new_user_rights == "admin",
                      config.meta.retention_autocreate},
           .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases,
-                   data_nodes.census(), data_nodes.verifier(),
-                   std::bind_front(&server::ReturnWatch::RenewMarker, &data_nodes.losses()),
-                   verdicts, expiries},
+                   supervisor.census(), supervisor.verifier(),
+                   std::bind_front(&server::ReturnWatch::RenewMarker, &supervisor.losses()),
+                   supervisor.verdicts(), expiries},
           .jobs = {job_starter, healer},
           .observed = {announcements, HealthFrom(), MetricsFrom(), requests},
           .workers = {env.pools.changes, env.pools.questions, data_nodes.pool(),
@@ -233,16 +230,16 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           environment.clock,
           environment.is_directory_gone,
           [this] { return upgrade.blockers(); },
-          data_nodes.census(),
+          supervisor.census(),
           servers,
           [this] { return OwnAnnouncement(options, environment, servers, config.meta); },
           config.shards.capacity_percent,
           [this] { return leases.querier_silence(); },
           [this] { return leases.FindUnsafe(); },
           config.shards.verifies(),
-          [this] { return data_nodes.deletes().running(); },
-          [this] { return data_nodes.jobs().DelayedDeletions(); },
-          [this] { return data_nodes.jobs().SlowMerges(); },
+          [this] { return supervisor.deletes().running(); },
+          [this] { return supervisor.jobs().DelayedDeletions(); },
+          [this] { return supervisor.jobs().SlowMerges(); },
           [this] { return expiries.warnings(); }};
 }
 
@@ -251,9 +248,9 @@ server::MetricsSources MetaNode::Parts::MetricsFrom() {
           membership.member(),
           reads.hub(),
           announcements,
-          data_nodes.census(),
-          data_nodes.jobs(),
-          data_nodes.verifier(),
+          supervisor.census(),
+          supervisor.jobs(),
+          supervisor.verifier(),
           HealthFrom(),
           environment.measurements,
           requests,
@@ -329,16 +326,9 @@ Result<Duration> MetaNode::Tick() {
   parts_->tie_breakers.Tick();
   parts_->expiries.Tick();
   parts_->reads.Tick(parts_->servers.handicaps());
-  parts_->data_nodes.terms().Tick();
-  parts_->data_nodes.census().Tick();
-  parts_->data_nodes.jobs().Tick();
-  parts_->data_nodes.verifier().Tick();
-  parts_->data_nodes.deletes().Tick();
-  parts_->data_nodes.losses().Tick();
+  parts_->supervisor.Tick();
   parts_->leases.Tick();
-  parts_->verdicts.Tick();
   parts_->healer.Tick();
-  parts_->observer.Tick();
   parts_->gossip.Tick(!parts_->membership.member().LeaderAddress().raft.empty());
   const Duration pause = parts_->PauseAfterTick();
   const std::lock_guard lock(parts_->mutex);
@@ -382,7 +372,7 @@ void MetaNode::BeginStop() {
   parts_->api.BeginClosing();
   parts_->passwords.Close();
   parts_->reads.Close();
-  parts_->verdicts.Stop();
+  parts_->supervisor.verdicts().Stop();
 }
 
 void MetaNode::EndCalls() {

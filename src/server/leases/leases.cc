@@ -62,27 +62,26 @@ void Leases::Tick() {
   const Instant now = clock_.Now();
   if (now < next_tick_) return;
   next_tick_ = now + std::chrono::seconds(2);
-  const auto consensus = store_.consensus();
-  const auto view = store_.view();
-  const bool has_queries = HasContinuousQueries(*view->cluster);
-  if (!has_queries) {
-    const std::lock_guard lock(mutex_);
-    if (Querier* querier = CurrentQuerier()) querier->rule.NoteNoQueries(now);
-  }
-  const bool expects_requests =
-      consensus != nullptr && consensus->leadership().is_serving && has_queries;
-  if (!expects_requests || querier_silent_since_.load() == Instant::max()) {
-    querier_silent_since_ = expects_requests ? now : Instant::max();
+  const auto querier = CurrentQuerier();
+  if (!querier) return;
+  const bool has_queries = HasContinuousQueries(*store_.view()->cluster);
+  const std::lock_guard lock(mutex_);
+  if (has_queries) {
+    querier->silent_since = querier->silent_since.value_or(now);
+  } else {
+    querier->silent_since.reset();
+    querier->rule.NoteNoQueries(now);
   }
 }
 
 Duration Leases::querier_silence() {
+  const auto querier = CurrentQuerier();
   const std::lock_guard lock(mutex_);
   const auto view = store_.view();
-  const std::optional<QuerierSituation> at = Observe(*view);
-  if (at && querier_ && querier_->rule.ExpectsRun(*at)) return {};
+  const std::optional<QuerierSituation> at = Observe(*view, querier.get());
+  if (!querier || (at && querier->rule.ExpectsRun(*at))) return {};
   const Instant now = clock_.Now();
-  return now - std::min(now, querier_silent_since_.load());
+  return now - querier->silent_since.value_or(now);
 }
 
 void Leases::Acquire(std::string name, NodeId owner, Done done) {
@@ -107,28 +106,20 @@ void Leases::Acquire(std::string name, NodeId owner, Done done) {
   if (name != model::kContinuousQuerier) {
     return AcquirePlainly(std::move(name), owner, std::move(done));
   }
-  querier_silent_since_ = clock_.Now();
   AcquireQuerier(owner, std::move(done));
 }
 
-Leases::Querier* Leases::CurrentQuerier() {
-  const auto replica = store_.consensus();
-  const consensus::Leadership leadership =
-      replica ? replica->leadership() : consensus::Leadership();
-  if (!leadership.is_serving || !report_) return nullptr;
-  if (!querier_ || querier_->term != leadership.term) {
-    querier_ = Querier{leadership.term, QuerierRule(clock_.Now())};
-  }
-  return &*querier_;
+std::shared_ptr<Leases::Querier> Leases::CurrentQuerier() {
+  const auto term = report_ ? terms_.current() : nullptr;
+  return term ? term->Keep<Querier>(term->began_at()) : nullptr;
 }
 
-std::optional<QuerierSituation> Leases::Observe(const store::View& view) {
+std::optional<QuerierSituation> Leases::Observe(const store::View& view, Querier* querier) {
   const model::Cluster& cluster = *view.cluster;
   const model::Lease* lease =
       model::FindLease(*cluster.private_state().leases, model::kContinuousQuerier);
   if (lease == nullptr && cluster.feature_level() >= model::GrantQueries::kLevel)
     lease = &ungranted_;
-  Querier* querier = CurrentQuerier();
   if (querier == nullptr || lease == nullptr ||
       cluster.feature_level() < model::PassLease::kLevel || !HasContinuousQueries(cluster)) {
     return std::nullopt;
@@ -153,34 +144,38 @@ std::optional<QuerierSituation> Leases::Observe(const store::View& view) {
 }
 
 QuerierClearance Leases::CheckStop(NodeId node) {
+  const auto querier = CurrentQuerier();
   const std::lock_guard lock(mutex_);
   const auto view = store_.view();
-  const std::optional<QuerierSituation> at = Observe(*view);
-  if (!at || !querier_) return {};
-  QuerierClearance found{querier_->rule.CheckStop(*at, node),
+  const std::optional<QuerierSituation> at = Observe(*view, querier.get());
+  if (!at) return {};
+  QuerierClearance found{querier->rule.CheckStop(*at, node),
                          {},
-                         querier_->rule.FindRecomputation(*at, node),
-                         querier_->rule.StartOfGap(*at, node)};
+                         querier->rule.FindRecomputation(*at, node),
+                         querier->rule.StartOfGap(*at, node)};
   if (found.stop == QuerierStop::kHarmless) {
-    querier_->waiting_since.erase(node);
+    querier->waiting_since.erase(node);
   } else if (at->facts.Of(node).is_leaving()) {
-    found.waited = at->now - querier_->waiting_since.try_emplace(node, at->now).first->second;
+    found.waited = at->now - querier->waiting_since.try_emplace(node, at->now).first->second;
   }
   return found;
 }
 
 UnsafeQueriers Leases::FindUnsafe() {
+  const auto querier = CurrentQuerier();
   const std::lock_guard lock(mutex_);
   const auto view = store_.view();
-  const std::optional<QuerierSituation> at = Observe(*view);
-  return at && querier_ ? querier_->rule.FindUnsafe(*at) : UnsafeQueriers();
+  const std::optional<QuerierSituation> at = Observe(*view, querier.get());
+  return at ? querier->rule.FindUnsafe(*at) : UnsafeQueriers();
 }
 
 void Leases::AcquireQuerier(NodeId owner, Done done) {
+  const auto querier = CurrentQuerier();
   std::unique_lock lock(mutex_);
+  if (querier) querier->silent_since = clock_.Now();
   const auto view = store_.view();
-  const std::optional<QuerierSituation> at = Observe(*view);
-  const QuerierStep step = at && querier_ ? querier_->rule.Ask(*at, owner) : QuerierStep();
+  const std::optional<QuerierSituation> at = Observe(*view, querier.get());
+  const QuerierStep step = at ? querier->rule.Ask(*at, owner) : QuerierStep();
   lock.unlock();
   std::string name(model::kContinuousQuerier);
   // If this entry fails, the record stays, which is safe.

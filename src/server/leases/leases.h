@@ -8,7 +8,6 @@
 // first half of the lease for continuous queries. That lease also follows querier_rule.h.
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -23,6 +22,7 @@
 #include "model/conditions/maintenance.h"
 #include "model/lease.h"
 #include "server/leases/querier_rule.h"
+#include "store/leader_term.h"
 #include "store/store.h"
 
 namespace almanac::server {
@@ -48,10 +48,15 @@ class Leases {
 
   using Report = std::function<std::shared_ptr<const CensusReport>()>;
 
-  /// `duration`: how long a grant lasts, more than 0. `store` and `clock` outlive this. `report`
-  /// must not block; without it, the lease for continuous queries is like any other.
-  Leases(store::Store& store, Duration duration, const Clock& clock, Report report = nullptr)
-      : store_(store), duration_(duration), clock_(clock), report_(std::move(report)) {}
+  /// `duration`: how long a grant lasts, more than 0. The references outlive this. `report` must
+  /// not block; without it, the lease for continuous queries is like any other.
+  Leases(store::Store& store, store::TermWatch& terms, Duration duration, const Clock& clock,
+         Report report = nullptr)
+      : store_(store),
+        terms_(terms),
+        duration_(duration),
+        clock_(clock),
+        report_(std::move(report)) {}
 
   /// `done` runs once, on any thread. kNotLeader, kUnavailable: ask the leader; kInvalid: the name;
   /// kExhausted: too many leases are held.
@@ -69,10 +74,12 @@ class Leases {
   [[nodiscard]] UnsafeQueriers FindUnsafe();
 
  private:
-  /// What the leader of one term remembers for the lease for continuous queries.
+  /// What the leader keeps for one term, about the lease for continuous queries. Guarded by mutex_.
   struct Querier {
-    Term term;
+    explicit Querier(Instant leads_since) : rule(leads_since) {}
+
     QuerierRule rule;
+    std::optional<Instant> silent_since;  ///< Nothing while no request is expected.
     QuerierFacts facts{};
     std::shared_ptr<const CensusReport> report{};  ///< `facts` follow from these four.
     std::vector<model::MaintenanceMark> marks{};
@@ -81,10 +88,11 @@ class Leases {
     std::map<NodeId, Instant> waiting_since{};
   };
 
-  /// These two need mutex_. Null on a follower, and without `report_`.
-  [[nodiscard]] Querier* CurrentQuerier();
-  /// Nothing if the rule does not apply. The result refers to `view` and to `querier_`.
-  [[nodiscard]] std::optional<QuerierSituation> Observe(const store::View& view);
+  /// Null on a follower, and without `report_`.
+  [[nodiscard]] std::shared_ptr<Querier> CurrentQuerier();
+  /// Needs mutex_. Nothing if `querier` is null, or the rule does not apply. The result refers to
+  /// both arguments.
+  [[nodiscard]] std::optional<QuerierSituation> Observe(const store::View& view, Querier* querier);
   void AcquireQuerier(NodeId owner, Done done);
   void AcquirePlainly(std::string name, NodeId owner, Done done);
   /// By an entry of the log.
@@ -92,6 +100,7 @@ class Leases {
   void Order(const model::Command& command, std::string name, NodeId owner, Done done);
 
   store::Store& store_;
+  store::TermWatch& terms_;
   const Duration duration_;
   const Clock& clock_;
   const Report report_;
@@ -99,9 +108,6 @@ class Leases {
   const model::Lease ungranted_{
       std::string(model::kContinuousQuerier), {}, 0, 0, duration_.count(), {}};
   std::mutex mutex_;
-  std::optional<Querier> querier_;  ///< Guarded by mutex_.
-  /// Instant::max() while no request is expected.
-  std::atomic<Instant> querier_silent_since_{Instant::max()};
   Instant next_tick_ = Instant::min();  ///< Confined to Tick().
 };
 

@@ -50,7 +50,8 @@ class LeasesTest : public ::testing::Test {
   SystemRandom random_;
   store::Store store_{{}, clock_, random_};
   std::shared_ptr<testing::SingleNodeConsensus> consensus_;
-  Leases leases_{store_, seconds(60), clock_};
+  store::TermWatch terms_{store_, clock_};
+  Leases leases_{store_, terms_, seconds(60), clock_};
 };
 
 TEST_F(LeasesTest, WhoWasRemovedGetsNone) {

@@ -10,13 +10,6 @@ std::shared_ptr<const model::Cluster> ReplicatedJobStore::cluster() const {
   return store_.view()->cluster;
 }
 
-std::optional<Term> ReplicatedJobStore::leading_term() const {
-  const auto consensus = store_.consensus();
-  if (consensus == nullptr) return std::nullopt;
-  const consensus::Leadership leadership = consensus->leadership();
-  return leadership.is_serving ? std::optional(leadership.term) : std::nullopt;
-}
-
 Result<store::Executed> ReplicatedJobStore::Execute(const model::Command& command) {
   return store::ExecuteAndWait(store_, clock_, command);
 }

@@ -7,17 +7,13 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 
 #include "base/clock.h"
 #include "base/error.h"
 #include "model/cluster.h"
 #include "model/commands.h"
+#include "store/leader_term.h"
 #include "store/pending_outcomes.h"
-
-namespace almanac::store {
-class Store;
-}
 
 namespace almanac::server {
 
@@ -26,21 +22,25 @@ class JobStore {
  public:
   virtual ~JobStore() = default;
   [[nodiscard]] virtual std::shared_ptr<const model::Cluster> cluster() const = 0;
-  /// The term in which this server believes that it leads.
-  [[nodiscard]] virtual std::optional<Term> leading_term() const = 0;
+  /// As store::TermWatch::current().
+  [[nodiscard]] virtual std::shared_ptr<store::LeaderTerm> term() const = 0;
   /// Blocks, and fails as store::ExecuteAndWait does.
   [[nodiscard]] virtual Result<store::Executed> Execute(const model::Command& command) = 0;
 };
 
 class ReplicatedJobStore final : public JobStore {
  public:
-  ReplicatedJobStore(store::Store& store, const Clock& clock) : store_(store), clock_(clock) {}
+  ReplicatedJobStore(store::Store& store, store::TermWatch& terms, const Clock& clock)
+      : store_(store), terms_(terms), clock_(clock) {}
   [[nodiscard]] std::shared_ptr<const model::Cluster> cluster() const override;
-  [[nodiscard]] std::optional<Term> leading_term() const override;
+  [[nodiscard]] std::shared_ptr<store::LeaderTerm> term() const override {
+    return terms_.current();
+  }
   [[nodiscard]] Result<store::Executed> Execute(const model::Command& command) override;
 
  private:
   store::Store& store_;
+  store::TermWatch& terms_;
   const Clock& clock_;
 };
 

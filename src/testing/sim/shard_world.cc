@@ -61,6 +61,11 @@ class ShardWorld::Leader final : public server::JobStore {
 
   server::JobDriver& driver() { return driver_; }
   server::Verifier& verifier() { return verifier_; }
+  void Stop() {
+    term_->End();
+    verifier_.Stop();
+    driver_.Stop();
+  }
   void Depose() {
     last_seen_ = world_.cluster_;
     unaware_until_ = world_.now() + std::chrono::milliseconds(world_.random_.Below(1500));
@@ -69,8 +74,9 @@ class ShardWorld::Leader final : public server::JobStore {
   [[nodiscard]] std::shared_ptr<const model::Cluster> cluster() const override {
     return last_seen_ ? last_seen_ : world_.cluster_;
   }
-  [[nodiscard]] std::optional<Term> leading_term() const override {
-    return world_.now() < unaware_until_ ? std::optional(Term(1)) : std::nullopt;
+  [[nodiscard]] std::shared_ptr<store::LeaderTerm> term() const override {
+    if (world_.now() >= unaware_until_) term_->End();
+    return term_->stop().stop_requested() ? nullptr : term_;
   }
   Result<store::Executed> Execute(const model::Command& command) override {
     world_.Pause(10);
@@ -99,6 +105,8 @@ class ShardWorld::Leader final : public server::JobStore {
   std::shared_ptr<const model::Cluster> last_seen_;  ///< Set once deposed.
   Instant unaware_until_ = Instant::max();
   datanode::NodeObserver observer_;
+  const std::shared_ptr<store::LeaderTerm> term_ =
+      std::make_shared<store::LeaderTerm>(world_.now());
   server::JobDriver driver_;
   server::Verifier verifier_;
 };
@@ -120,10 +128,7 @@ ShardWorld::ShardWorld(EventQueue& queue, std::uint64_t seed, std::uint64_t node
 ShardWorld::~ShardWorld() = default;
 
 void ShardWorld::Stop() {
-  for (const auto& leader : leaders_) {
-    leader->verifier().Stop();
-    leader->driver().Stop();
-  }
+  for (const auto& leader : leaders_) leader->Stop();
 }
 
 server::JobDriver& ShardWorld::driver() { return leaders_.back()->driver(); }

@@ -70,7 +70,7 @@ DiskCalls DiskCalls::Through(const datanode::Client& client) {
 }
 
 void ReturnWatch::Tick() {
-  if (is_reviewing_ || !env_.store.leading_term() ||
+  if (review_.is_running() || !env_.store.term() ||
       env_.store.cluster()->feature_level() < model::RecordDisk::kLevel) {
     return;
   }
@@ -80,12 +80,10 @@ void ReturnWatch::Tick() {
   });
   if (!has_link || !report->is_current || report == reviewed_) return;
   reviewed_ = std::move(report);
-  is_reviewing_ = true;
-  const bool is_submitted = pool_.Submit([this] {
+  review_.Start([this] {
     Review();
-    is_reviewing_ = false;
+    return Duration::zero();
   });
-  if (!is_submitted) is_reviewing_ = false;
 }
 
 void ReturnWatch::Review() {

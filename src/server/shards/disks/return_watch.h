@@ -7,7 +7,6 @@
 // Layer: server/shards.
 #pragma once
 
-#include <atomic>
 #include <map>
 #include <memory>
 #include <optional>
@@ -18,6 +17,7 @@
 #include <cstdint>
 #include <functional>
 #include <stop_token>
+#include "base/os/periodic_task.h"
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
 #include "base/random.h"
@@ -117,14 +117,15 @@ class ReturnWatch {
 
   const bool refills_;
   const ReturnWatchEnvironment env_;
-  std::atomic<bool> is_reviewing_{false};
   std::shared_ptr<const CensusReport> reviewed_;  ///< Confined to Tick().
 
   WaitableMutex turn_;  ///< Guards the next two.
+  /// Outlives a term, because it describes the nodes' processes, which an election does not change.
   std::map<NodeId, Process> processes_;
   Instant next_refill_ = Instant::min();
 
   WorkerPool pool_;
+  PeriodicTask review_{pool_, env_.clock};
 };
 
 }  // namespace almanac::server

@@ -72,7 +72,7 @@ void JobDriver::Stop() {
   {
     const std::lock_guard lock(mutex_);
     is_stopped_ = true;
-    BeginTerm(std::nullopt);
+    term_ = nullptr;
   }
   pool_.Stop();
 }
@@ -80,24 +80,21 @@ void JobDriver::Stop() {
 void JobDriver::Tick() {
   const std::lock_guard lock(mutex_);
   if (is_stopped_) return;
-  const auto leading = env_.store.leading_term();
+  const auto term = env_.store.term();
+  term_ = term ? term->Keep<TermState>(*term, env_, config_) : nullptr;
   const auto cluster = env_.store.cluster();
-  // Include the group id: after joining another cluster, a server can see the same term number.
-  const auto term =
-      leading ? std::optional(std::pair(cluster->group_id(), *leading)) : std::nullopt;
-  if (term != term_) BeginTerm(term);
   if (!term_ || cluster->feature_level() < model::FeatureLevel::kShardJobs) return;
-  std::erase_if(active_tasks_, [&](const auto& entry) {
+  std::erase_if(term_->tasks, [&](const auto& entry) {
     const model::ShardJob* job = model::FindJob(*cluster, entry.first.first);
     return job == nullptr || job->tasks.at(entry.first.second)->step == model::TaskStep::kFinished;
   });
   const auto is_of_forgotten_job = [&](const auto& entry) {
     return model::FindJob(*cluster, entry.first) == nullptr;
   };
-  std::erase_if(first_seen_, is_of_forgotten_job);
-  std::erase_if(transfers_, is_of_forgotten_job);
-  std::erase_if(split_by_refills_, is_of_forgotten_job);
-  std::erase_if(phase_starts_, [&](const auto& entry) {
+  std::erase_if(term_->first_seen, is_of_forgotten_job);
+  std::erase_if(term_->transfers, is_of_forgotten_job);
+  std::erase_if(term_->split_by_refills, is_of_forgotten_job);
+  std::erase_if(term_->phase_starts, [&](const auto& entry) {
     const model::ShardJob* job = model::FindJob(*cluster, std::get<0>(entry.first));
     return job == nullptr || model::HasEnded(job->state);
   });
@@ -110,29 +107,15 @@ void JobDriver::Tick() {
   ScheduleUpkeep(*cluster);
 }
 
-void JobDriver::BeginTerm(std::optional<std::pair<model::GroupId, Term>> term) {
-  for (const auto& [key, active] : active_tasks_) active->stop.request_stop();
-  active_tasks_.clear();
-  first_seen_.clear();
-  transfers_.clear();
-  phase_starts_.clear();
-  std::exchange(term_stop_, std::stop_source()).request_stop();
-  term_ = term;
-  io_ = term ? std::make_shared<ShardIo>(env_, config_) : nullptr;
-  leads_since_ = env_.clock.Now();
-  may_have_barriers_ = true;
-  sweep_at_ = leads_since_ + config_.sweep_interval;
-}
-
 void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& job,
                          std::vector<DueTask>& due) {
   if (model::HasEnded(job.state)) return;
-  first_seen_.try_emplace(job.id, env_.clock.Now());
+  term_->first_seen.try_emplace(job.id, env_.clock.Now());
   SampleTransfers(job.id);
   auto slots = static_cast<std::uint64_t>(std::count_if(
-      active_tasks_.lower_bound({job.id, 0}), active_tasks_.lower_bound({job.id.Next(), 0}),
+      term_->tasks.lower_bound({job.id, 0}), term_->tasks.lower_bound({job.id.Next(), 0}),
       [](const auto& entry) { return entry.second->holds_slot(); }));
-  const bool has_down_nodes = io_->probes().HasDownNodes();
+  const bool has_down_nodes = term_->io.probes().HasDownNodes();
   const auto is_postponed = [&](const model::ShardTask& task) {
     return has_down_nodes && AwaitsDownNode(task);
   };
@@ -147,17 +130,17 @@ void JobDriver::Schedule(const model::Cluster& cluster, const model::ShardJob& j
     const TaskInCluster at{cluster, job, placed.position};
     const model::ShardTask& first = *firsts.try_emplace(task.shard, &task).first->second;
     const bool fills = task.destination != NodeId() && task.step <= model::TaskStep::kCopy;
-    auto found = active_tasks_.find({job.id, placed.position});
+    auto found = term_->tasks.find({job.id, placed.position});
     const bool has_slot = slots < config_.concurrent_shards &&
                           (!fills || filling[task.destination] < kFillingTasksMax);
-    if (found == active_tasks_.end() && task.step == model::TaskStep::kQueued) {
+    if (found == term_->tasks.end() && task.step == model::TaskStep::kQueued) {
       if (job.state != model::JobState::kRunning || !has_slot || is_postponed(task) ||
           (&first != &task && !RunSideBySide(first, task))) {
         continue;
       }
     }
-    if (found == active_tasks_.end()) {
-      found = active_tasks_.emplace(TaskKey(job.id, placed.position), ActivateTask(at)).first;
+    if (found == term_->tasks.end()) {
+      found = term_->tasks.emplace(TaskKey(job.id, placed.position), ActivateTask(at)).first;
       if (!IsAtGate(task)) ++slots;
     }
     ActiveTask& active = *found->second;
@@ -217,8 +200,8 @@ std::set<std::size_t> JobDriver::FindDelayedDeletions(const model::Cluster& clus
     return DelayedDeletion{node, task.shard, *until};
   };
   std::set<std::size_t> delayed;
-  const auto end = active_tasks_.lower_bound({job.id.Next(), 0});
-  for (auto entry = active_tasks_.lower_bound({job.id, 0}); entry != end; ++entry) {
+  const auto end = term_->tasks.lower_bound({job.id.Next(), 0});
+  for (auto entry = term_->tasks.lower_bound({job.id, 0}); entry != end; ++entry) {
     const std::size_t position = entry->first.second;
     ActiveTask& active = *entry->second;
     if (!active.is_working) active.delayed_deletion = find(*job.tasks.at(position), active);
@@ -238,7 +221,7 @@ void JobDriver::PassGate(const TaskInCluster& at, const TaskGates& gates, Active
   active.memory.copies_ahead = gate == Gate::kCopiesAhead;
   if (gate == Gate::kJoinsAlone && at.task().kind == model::TaskKind::kRefill) {
     const model::ShardView shard = model::FindShard(at.cluster, at.task().shard);
-    if (shard && split_by_refills_.emplace(at.job.id, shard.database->name).second) {
+    if (shard && term_->split_by_refills.emplace(at.job.id, shard.database->name).second) {
       log::Warn(
           "A refill has waited long for a deletion, so the other shards get their replicas out of "
           "order; until the job ends, queries through nodes that do not own the database can "
@@ -257,7 +240,7 @@ bool JobDriver::IsOverdue(const TaskInCluster& at) {
   if (at.task().kind == model::TaskKind::kRefill) {
     // The wall clock covers earlier terms, and the monotonic one a clock that was set back.
     const Duration age(ClampedSum(env_.clock.WallNow().unix_nanos, -at.job.started_at));
-    return std::max<Duration>(age, env_.clock.Now() - first_seen_[at.job.id]) >=
+    return std::max<Duration>(age, env_.clock.Now() - term_->first_seen[at.job.id]) >=
            LongGrace(config_.move_grace);
   }
   const model::DatabaseMove* move = model::ActiveMoveOf(at.job, at.task());
@@ -265,7 +248,7 @@ bool JobDriver::IsOverdue(const TaskInCluster& at) {
       (at.job.kind != model::JobKind::kHeal && at.job.absent.empty())) {
     return false;
   }
-  PhaseStart& start = PhaseStartOf(at);
+  PhaseStart& start = PhaseStartOf(*term_, at);
   if (start.is_overdue || env_.clock.Now() - start.at < NodePatience(config_.move_grace)) {
     return start.is_overdue;
   }
@@ -276,9 +259,9 @@ bool JobDriver::IsOverdue(const TaskInCluster& at) {
   return start.is_overdue = true;
 }
 
-JobDriver::PhaseStart& JobDriver::PhaseStartOf(const TaskInCluster& at) {
+JobDriver::PhaseStart& JobDriver::PhaseStartOf(TermState& term, const TaskInCluster& at) const {
   const std::uint32_t move = at.task().move;
-  return phase_starts_
+  return term.phase_starts
       .try_emplace({at.job.id, move, at.job.moves.at(move - 1).phase},
                    PhaseStart{env_.clock.Now(), at.cluster.index()})
       .first->second;
@@ -286,7 +269,7 @@ JobDriver::PhaseStart& JobDriver::PhaseStartOf(const TaskInCluster& at) {
 
 // A barrier changes the metadata itself. So the tasks whose owners one entry has changed share one
 // index, and thus one barrier.
-MetaIndex JobDriver::BarrierIndexOf(const TaskInCluster& at) {
+MetaIndex JobDriver::BarrierIndexOf(TermState& term, const TaskInCluster& at) const {
   using enum model::MovePhase;
   using model::TaskStep;
   const model::ShardTask& task = at.task();
@@ -296,37 +279,36 @@ MetaIndex JobDriver::BarrierIndexOf(const TaskInCluster& at) {
                          (phase == kJoined && task.step == TaskStep::kAdmit) ||
                          (phase == kEnded && task.step == TaskStep::kRetire) ||
                          (phase == kAbandoned && task.step == TaskStep::kWithdraw);
-  return is_shared ? PhaseStartOf(at).index : at.cluster.index();
+  return is_shared ? PhaseStartOf(term, at).index : at.cluster.index();
 }
 
 bool JobDriver::AwaitsDownNode(const model::ShardTask& task) const {
-  const auto down = io_->probes().KnownDown(task.destination);
+  const auto down = term_->io.probes().KnownDown(task.destination);
   return down && down->down_for < NodePatience(config_.move_grace);
 }
 
 JobDriver::ActiveTaskPtr JobDriver::ActivateTask(const TaskInCluster& at) {
   const model::ShardTask& task = at.task();
   const Instant now = env_.clock.Now();
-  auto active = std::make_shared<ActiveTask>();
-  active->io = io_;
+  auto active = std::make_shared<ActiveTask>(*term_);
   active->circumstances = CircumstancesOf(at);
   active->step = active->metered_step = task.step;
   active->wait = task.wait;
   active->step_began = now;
-  active->freshness = {now, at.cluster.index(), first_seen_[at.job.id]};
+  active->freshness = {now, at.cluster.index(), term_->first_seen[at.job.id]};
   if (task.step != model::TaskStep::kQueued) {
     // Data nodes still obey a deposed leader, so let its last operation on this task end first.
-    active->resumes_at = leads_since_ + std::max(GraceOf(at.job), step_down_time_);
+    active->resumes_at = term_->leads_since + std::max(GraceOf(at.job), step_down_time_);
     active->memory.is_inherited = task.step == model::TaskStep::kAdmit && task.missing_values > 0 &&
                                   at.cluster.feature_level() >= model::FeatureLevel::kDoubts;
   } else if (task.kind == model::TaskKind::kRefill) {
     // The job's start has disowned the node, and only writes in flight could create a copy since.
     const Instant landed =
-        first_seen_[at.job.id] + std::min<Duration>(GraceOf(at.job), kBriefPatience);
+        term_->first_seen[at.job.id] + std::min<Duration>(GraceOf(at.job), kBriefPatience);
     active->freshness.since = std::min(now, std::max(landed, now - kFirstListingAgeMax));
   } else if (model::CopyRecordsOf(at.cluster).Find(task.shard, task.destination) == nullptr &&
              at.cluster.feature_level() >= model::FeatureLevel::kShardFiles) {
-    active->freshness.since = std::max(first_seen_[at.job.id], now - kFirstListingAgeMax);
+    active->freshness.since = std::max(term_->first_seen[at.job.id], now - kFirstListingAgeMax);
   }
   return active;
 }
@@ -382,48 +364,45 @@ void JobDriver::Dispatch(const DueTask& task) {
     if (!active.is_waiting) active.activity = "waiting for a free worker";
     return;
   }
-  if (!pool_.Submit(
-          [this, task, stop = active.stop.get_token()] { Work(task.key, *task.active, stop); })) {
-    return;
-  }
+  const bool is_submitted = pool_.Submit([this, task, term = term_, stop = active.stop]() mutable {
+    const std::stop_callback at_end_of_term(term->stop, [&stop] { stop.request_stop(); });
+    Work(task.key, *task.active, stop.get_token());
+  });
+  if (!is_submitted) return;
   active.is_working = true;
   ++working_;
   static_cast<void>(TakeTurns(active, active.awaited_turns));
 }
 
-void JobDriver::Start(Chore& chore, std::function<void()> work) {
-  chore.is_running = pool_.Submit([this, &chore, work = std::move(work)] {
-    work();
-    const std::lock_guard lock(mutex_);
-    chore = {false, env_.clock.Now() + kChorePause};
-  });
-}
-
 void JobDriver::ScheduleUpkeep(const model::Cluster& cluster) {
   const Instant now = env_.clock.Now();
-  const std::stop_token stop = term_stop_.get_token();
-  if (!recheck_.is_running && now >= recheck_.due_at && io_->probes().HasDownNodes()) {
-    Start(recheck_, [this, io = io_, stop] { io->probes().Recheck(*env_.store.cluster(), stop); });
+  if (recheck_.IsDue() && term_->io.probes().HasDownNodes()) {
+    recheck_.Start([this, term = term_] {
+      term->io.probes().Recheck(*env_.store.cluster(), term->stop);
+      return kChorePause;
+    });
   }
-  if (upkeep_.is_running || now < upkeep_.due_at) return;
-  const bool sweeps = config_.sweep_interval > Duration::zero() && now >= sweep_at_;
-  if (sweeps) sweep_at_ = now + config_.sweep_interval;
-  may_have_barriers_ = (may_have_barriers_ || sweeps) && HasBarrier(cluster);
+  if (!upkeep_.IsDue()) return;
+  const bool sweeps = config_.sweep_interval > Duration::zero() && now >= term_->sweep_at;
+  if (sweeps) term_->sweep_at = now + config_.sweep_interval;
+  term_->may_have_barriers = (term_->may_have_barriers || sweeps) && HasBarrier(cluster);
   const bool sets_zone = model::PlacementOf(cluster).zone_label != config_.zone_label;
-  if (!sweeps && !may_have_barriers_ && !sets_zone) return;
-  Start(upkeep_, [this, io = io_, sweeps, sets_zone, drops = may_have_barriers_] {
+  if (!sweeps && !term_->may_have_barriers && !sets_zone) return;
+  upkeep_.Start([this, term = term_, sweeps, sets_zone, drops = term_->may_have_barriers] {
     // Errors are ignored: a later tick sees the same state, and retries.
     if (sets_zone) static_cast<void>(env_.store.Execute(model::SetZoneLabel{config_.zone_label}));
-    if (drops) static_cast<void>(io->probes().DropLeftoverBarriers());
+    if (drops) static_cast<void>(term->io.probes().DropLeftoverBarriers());
     if (sweeps) Sweep(env_);
+    return kChorePause;
   });
 }
 
 std::map<std::size_t, std::string> JobDriver::Activity(model::JobId id) const {
   const std::lock_guard lock(mutex_);
   std::map<std::size_t, std::string> activity;
-  for (auto entry = active_tasks_.lower_bound({id, 0});
-       entry != active_tasks_.end() && entry->first.first == id; ++entry) {
+  if (!term_) return activity;
+  for (auto entry = term_->tasks.lower_bound({id, 0});
+       entry != term_->tasks.end() && entry->first.first == id; ++entry) {
     const std::uint64_t sent = entry->second->progress.bytes_uploaded;
     activity.emplace(entry->first.second,
                      entry->second->activity +
@@ -435,8 +414,9 @@ std::map<std::size_t, std::string> JobDriver::Activity(model::JobId id) const {
 
 bool JobDriver::IsBlocked(model::JobId id) const {
   const std::lock_guard lock(mutex_);
-  const auto first = active_tasks_.lower_bound({id, 0});
-  const auto end = active_tasks_.lower_bound({id.Next(), 0});
+  if (!term_) return true;
+  const auto first = term_->tasks.lower_bound({id, 0});
+  const auto end = term_->tasks.lower_bound({id.Next(), 0});
   return first == end ||
          std::any_of(first, end, [](const auto& entry) { return entry.second->IsBlocked(); });
 }
@@ -444,7 +424,8 @@ bool JobDriver::IsBlocked(model::JobId id) const {
 std::vector<DelayedDeletion> JobDriver::DelayedDeletions() const {
   const std::lock_guard lock(mutex_);
   std::vector<DelayedDeletion> all;
-  for (const auto& entry : active_tasks_) {
+  if (!term_) return all;
+  for (const auto& entry : term_->tasks) {
     const std::optional<DelayedDeletion>& delayed = entry.second->delayed_deletion;
     if (delayed) all.push_back(*delayed);
   }
@@ -458,7 +439,8 @@ JobMeasurements JobDriver::measurements() const {
 
 bool JobDriver::IsUploadingTo(NodeId node) const {
   const std::lock_guard lock(mutex_);
-  return turns_.contains(node) && std::ranges::any_of(active_tasks_, [node](const auto& entry) {
+  return term_ && turns_.contains(node) &&
+         std::ranges::any_of(term_->tasks, [node](const auto& entry) {
            return entry.second->turns.contains(node) && entry.second->progress.bytes_uploaded > 0;
          });
 }

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/os/periodic_task.h"
 #include "base/os/thread.h"
 #include "config/config.h"
 #include "model/jobs/shard_jobs.h"
@@ -57,7 +58,7 @@ class JobDriver {
   /// Whether a task uploads to `node`, which then blocks requests for its listing and statistics.
   [[nodiscard]] bool IsUploadingTo(NodeId node) const;
 
-  /// Returns when no worker runs.
+  /// Returns when no worker runs. End the term first, which interrupts the workers.
   void Stop();
 
  private:
@@ -67,8 +68,13 @@ class JobDriver {
   using Turns = std::set<NodeId>;
   static constexpr NodeId kMergeTurn{};  ///< No node has the id 0.
 
-  /// A running task. mutex_ guards it, except the fields up to `io`, which only its worker uses.
+  struct TermState;
+  /// A running task. mutex_ guards it, except the first block of fields, which only its worker
+  /// uses.
   struct ActiveTask {
+    explicit ActiveTask(TermState& its_term) : term(its_term) {}
+
+    TermState& term;  ///< Owns the task. A worker keeps it alive.
     StepMemory memory;
     model::TaskStep step = model::TaskStep::kQueued;  ///< The step that `memory` belongs to.
     model::TaskWait wait = model::TaskWait::kNone;    ///< Likewise.
@@ -78,7 +84,6 @@ class JobDriver {
     Duration worked{};  ///< Since the last retry.
     unsigned retries = 0;
 
-    std::shared_ptr<ShardIo> io;
     Instant resumes_at;  ///< The earliest time to continue a task that another leader began.
     Instant due_at;
     bool is_working = false;
@@ -129,14 +134,29 @@ class JobDriver {
     MetaIndex index;
     bool is_overdue = false;
   };
-  /// A periodic chore, on a worker.
-  struct Chore {
-    bool is_running = false;
-    Instant due_at;
+  /// What the driver keeps for one term. mutex_ guards it, except `io`.
+  struct TermState {
+    TermState(const store::LeaderTerm& term, const JobEnvironment& environment,
+              const ShardsConfig& config)
+        : leads_since(term.began_at()),
+          stop(term.stop()),
+          io(environment, config),
+          sweep_at(leads_since + config.sweep_interval) {}
+
+    const Instant leads_since;
+    const std::stop_token stop;
+    ShardIo io;
+    std::map<TaskKey, ActiveTaskPtr> tasks;
+    std::map<model::JobId, Instant> first_seen;
+    std::map<std::tuple<model::JobId, std::uint32_t, model::MovePhase>, PhaseStart> phase_starts;
+    /// The databases whose refills have joined out of order, so that each is logged once.
+    std::set<std::pair<model::JobId, std::string>> split_by_refills;
+    std::map<model::JobId, JobTransfers> transfers;  ///< Without the running operations.
+    bool may_have_barriers = true;
+    Instant sweep_at;
   };
 
-  // job_driver.cc, with mutex_ held.
-  void BeginTerm(std::optional<std::pair<model::GroupId, Term>> term);
+  // job_driver.cc, with mutex_ held. The functions that get no task or term work on `term_`.
   void Schedule(const model::Cluster& cluster, const model::ShardJob& job,
                 std::vector<DueTask>& due);
   /// Updates ActiveTask::delayed_deletion, and returns the positions of the tasks that have one.
@@ -147,16 +167,15 @@ class JobDriver {
   /// Whether a move or a refill has left shards without a replica for so long that they join
   /// without waiting for each other.
   [[nodiscard]] bool IsOverdue(const TaskInCluster& at);
-  [[nodiscard]] PhaseStart& PhaseStartOf(const TaskInCluster& at);
+  [[nodiscard]] PhaseStart& PhaseStartOf(TermState& term, const TaskInCluster& at) const;
   /// The metadata that the barrier of the task's step must cover.
-  [[nodiscard]] MetaIndex BarrierIndexOf(const TaskInCluster& at);
+  [[nodiscard]] MetaIndex BarrierIndexOf(TermState& term, const TaskInCluster& at) const;
   /// Whether the destination is down, but not for long enough to fail the task.
   [[nodiscard]] bool AwaitsDownNode(const model::ShardTask& task) const;
   [[nodiscard]] ActiveTaskPtr ActivateTask(const TaskInCluster& at);
   [[nodiscard]] bool IsDue(const TaskInCluster& at, ActiveTask& active);
   void Dispatch(const DueTask& task);
   void ScheduleUpkeep(const model::Cluster& cluster);
-  void Start(Chore& chore, std::function<void()> work);
 
   // task_turns.cc, with mutex_ held.
   [[nodiscard]] static Turns TurnsOf(const ShardOperation& operation);
@@ -185,7 +204,7 @@ class JobDriver {
   /// Moves the counters of the operation that has just ended to the totals.
   void MeterOperation(const TaskInCluster& at, ActiveTask& active);
   /// Of all tasks, including their running operations.
-  [[nodiscard]] std::uint64_t CountWrittenValues() const;
+  [[nodiscard]] std::uint64_t CountWrittenValues(const TermState& term) const;
   /// Updates ActiveTask::slow_merge. `written_by_all` counts what all tasks wrote during the round.
   void MeterRound(ActiveTask& active, const ShardObservation& round,
                   std::uint64_t written_by_all) const;
@@ -204,28 +223,19 @@ class JobDriver {
 
   mutable std::mutex mutex_;  ///< Guards the fields below.
   bool is_stopped_ = false;
-  std::optional<std::pair<model::GroupId, Term>> term_;
-  std::shared_ptr<ShardIo> io_;  ///< Of this term.
-  std::stop_source term_stop_;
-  Instant leads_since_;
-  std::map<TaskKey, ActiveTaskPtr> active_tasks_;
-  std::map<model::JobId, Instant> first_seen_;  ///< In this term.
-  std::map<std::tuple<model::JobId, std::uint32_t, model::MovePhase>, PhaseStart> phase_starts_;
-  /// The databases whose refills have joined out of order, so that each is logged once.
-  std::set<std::pair<model::JobId, std::string>> split_by_refills_;
+  std::shared_ptr<TermState> term_;  ///< As of the last tick. Null on a follower.
+  // The next two outlive a term, because its workers take a moment to end.
   /// The nodes that are reserved. One task at a time has a node's *turn*, which it needs to upload
   /// to the node or to delete a copy on it.
   Turns turns_;
   unsigned working_ = 0;
-  Chore upkeep_;
-  Chore recheck_;
-  bool may_have_barriers_ = false;
-  Instant sweep_at_;
+  // These two outlive a term, because the log's rate and the metrics belong to the process.
   Instant retry_logged_at_;
   JobMeasurements measurements_;
-  std::map<model::JobId, JobTransfers> transfers_;  ///< Without the running operations.
 
   WorkerPool pool_;
+  PeriodicTask upkeep_{pool_, env_.clock};
+  PeriodicTask recheck_{pool_, env_.clock};
 };
 
 }  // namespace almanac::server

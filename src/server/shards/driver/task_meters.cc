@@ -16,13 +16,14 @@ constexpr std::chrono::seconds kMeteredRoundMin{5};
 
 JobTransfers JobDriver::Transfers(model::JobId id) const {
   const std::lock_guard lock(mutex_);
-  const auto found = transfers_.find(id);
-  if (found == transfers_.end()) return {};
+  if (!term_) return {};
+  const auto found = term_->transfers.find(id);
+  if (found == term_->transfers.end()) return {};
   JobTransfers transfers = found->second;
   const Instant now = env_.clock.Now();
   bool is_any_working = false;
-  const auto end = active_tasks_.lower_bound({id.Next(), 0});
-  for (auto entry = active_tasks_.lower_bound({id, 0}); entry != end; ++entry) {
+  const auto end = term_->tasks.lower_bound({id.Next(), 0});
+  for (auto entry = term_->tasks.lower_bound({id, 0}); entry != end; ++entry) {
     const ActiveTask& active = *entry->second;
     const std::uint64_t read = active.progress.bytes_read;
     transfers.bytes_read += read;
@@ -43,11 +44,11 @@ JobTransfers JobDriver::Transfers(model::JobId id) const {
 }
 
 void JobDriver::SampleTransfers(model::JobId id) {
-  JobTransfers& transfers = transfers_[id];
+  JobTransfers& transfers = term_->transfers[id];
   std::uint64_t total = transfers.bytes_read;
   std::uint64_t new_bytes = transfers.new_bytes;
-  const auto end = active_tasks_.lower_bound({id.Next(), 0});
-  for (auto entry = active_tasks_.lower_bound({id, 0}); entry != end; ++entry) {
+  const auto end = term_->tasks.lower_bound({id.Next(), 0});
+  for (auto entry = term_->tasks.lower_bound({id, 0}); entry != end; ++entry) {
     const std::uint64_t read = entry->second->progress.bytes_read;
     total += read;
     new_bytes += entry->second->step_bytes.CountNew(read);
@@ -64,7 +65,7 @@ void JobDriver::MeterOperation(const TaskInCluster& at, ActiveTask& active) {
   measurements_.bytes_read += read;
   measurements_.bytes_uploaded += uploaded;
   measurements_.values_written += written;
-  JobTransfers& transfers = transfers_[at.job.id];
+  JobTransfers& transfers = active.term.transfers[at.job.id];
   transfers.values_merged += written;
   transfers.bytes_read += read;
   transfers.new_bytes += active.step_bytes.CountNew(read);
@@ -72,9 +73,9 @@ void JobDriver::MeterOperation(const TaskInCluster& at, ActiveTask& active) {
   if (uploaded > 0 && active.memory.has_upload) active.step_bytes.KeepUpload(read);
 }
 
-std::uint64_t JobDriver::CountWrittenValues() const {
+std::uint64_t JobDriver::CountWrittenValues(const TermState& term) const {
   std::uint64_t written = measurements_.values_written;
-  for (const auto& entry : active_tasks_) written += entry.second->progress.values_written;
+  for (const auto& entry : term.tasks) written += entry.second->progress.values_written;
   return written;
 }
 
@@ -93,7 +94,8 @@ void JobDriver::MeterRound(ActiveTask& active, const ShardObservation& round,
 std::map<NodeId, std::uint64_t> JobDriver::SlowMerges() const {
   const std::lock_guard lock(mutex_);
   std::map<NodeId, std::uint64_t> rates;
-  for (const auto& entry : active_tasks_) {
+  if (!term_) return rates;
+  for (const auto& entry : term_->tasks) {
     const ActiveTask& active = *entry.second;
     if (active.slow_merge && active.metered_step <= model::TaskStep::kCatchUp) {
       rates.insert(*active.slow_merge);
@@ -105,7 +107,7 @@ std::map<NodeId, std::uint64_t> JobDriver::SlowMerges() const {
 void JobDriver::MeterStep(const TaskInCluster& at, ActiveTask& active) {
   if (at.task().result == model::TaskResult::kNone ||
       at.task().result == model::TaskResult::kDone) {
-    JobTransfers::StepCost& cost = transfers_[at.job.id].costs[active.metered_step];
+    JobTransfers::StepCost& cost = active.term.transfers[at.job.id].costs[active.metered_step];
     cost.shard_bytes += at.task().bytes;
     cost.bytes_read += active.step_bytes.position();
   }
@@ -122,7 +124,7 @@ bool JobDriver::ExcuseFailure(const TaskInCluster& at, ActiveTask& active, WaitC
   if (cause != WaitCause::kWindow || at.job.kind == model::JobKind::kSweep) return false;
   // A shard that catches up on a node delays the deletions there, for as long as its merges take.
   const NodeId node = task.step <= model::TaskStep::kCopy ? task.destination : task.source;
-  return std::ranges::any_of(active_tasks_, [&](const auto& entry) {
+  return std::ranges::any_of(active.term.tasks, [&](const auto& entry) {
     const ActiveTask& other = *entry.second;
     if (other.metered_step != model::TaskStep::kCatchUp ||
         other.step_bytes.CountNew(other.progress.bytes_read) == 0) {

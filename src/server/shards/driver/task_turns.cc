@@ -64,8 +64,8 @@ bool JobDriver::AwaitsRefresh(const TaskInCluster& at) {
   std::vector<ActiveTask*> aged;
   bool is_stale = false;
   bool has_fresh_idle = false;
-  const auto end = active_tasks_.lower_bound({at.job.id.Next(), 0});
-  for (auto entry = active_tasks_.lower_bound({at.job.id, 0}); entry != end; ++entry) {
+  const auto end = term_->tasks.lower_bound({at.job.id.Next(), 0});
+  for (auto entry = term_->tasks.lower_bound({at.job.id, 0}); entry != end; ++entry) {
     const model::ShardTask& task = *at.job.tasks.at(entry->first.second);
     if (task.move != at.task().move || task.wait != model::TaskWait::kReady || !IsAtGate(task)) {
       continue;

@@ -136,7 +136,7 @@ void JobDriver::BeginStep(const TaskInCluster& at, ActiveTask& active) {
   const std::lock_guard lock(mutex_);
   if (ended != active.step) {
     if (active.step != model::TaskStep::kDelete && active.step != model::TaskStep::kCatchUp) {
-      active.freshness.index = BarrierIndexOf(at);
+      active.freshness.index = BarrierIndexOf(active.term, at);
     }
     JobMeasurements::Step& measured = measurements_.steps[ended];
     MeterStep(at, active);
@@ -185,10 +185,10 @@ std::optional<Duration> JobDriver::Act(const TaskInCluster& at, ActiveTask& acti
   }
   if (advance != nullptr && advance->to == model::TaskStep::kFinished) {
     LogFinishedTask(at.task(), *advance);
-    active.io->verdicts().Record();
+    active.term.io.verdicts().Record();
   } else if (const auto* move = std::get_if<model::MoveDatabase>(&action)) {
     LogMovedDatabase(at.job, *move);
-    active.io->verdicts().Record();
+    active.term.io.verdicts().Record();
   } else if (hold != nullptr && hold->from == hold->to) {
     BeginStep(at, active);
     return Duration::zero();
@@ -219,21 +219,22 @@ std::optional<Duration> JobDriver::Perform(const TaskInCluster& at, ActiveTask& 
     return std::nullopt;
   }
   const bool is_round = operation.purpose == ShardOperation::Purpose::kRound;
-  const std::uint64_t written_before = is_round ? CountWrittenValues() : 0;
+  const std::uint64_t written_before = is_round ? CountWrittenValues(active.term) : 0;
   lock.unlock();
   StepMemory& memory = active.memory;
   // A task holds its slot during its first look at the queues, so that look must not wait.
   const bool is_first_look = active.step == model::TaskStep::kClear && !active.is_waiting;
   active.freshness.queues_spacing =
       is_first_look ? Duration() : std::min<Duration>(GraceOf(at.job) / 3, kQueuesSpacingMax);
-  memory.Add(active.io->Perform(at, operation, active.freshness, active.progress, stop));
+  memory.Add(active.term.io.Perform(at, operation, active.freshness, active.progress, stop));
   active.worked += env_.clock.Now() - began;
   lock.lock();
   active.is_blocked = active.IsBlocked();  // Before the progress is reset.
   MeterOperation(at, active);
   active.has_lent_slot =
       memory.half_probed != NodeId() || (active.has_lent_slot && memory.probed != NodeId());
-  if (is_round) MeterRound(active, memory.seen.back(), CountWrittenValues() - written_before);
+  if (is_round)
+    MeterRound(active, memory.seen.back(), CountWrittenValues(active.term) - written_before);
   if (operation.kind == ShardOperation::Kind::kWindow) {
     active.timed_wait = TimedWait::Cause::kGroupStart;
     active.timed_wait_ends = began + memory.seen.back().window_opens_in;

@@ -92,13 +92,11 @@ void Adopter::Observe(const CensusReport& report) {
     std::erase_if(postponed_, [&](const auto& entry) { return entry.second <= now; });
     std::erase_if(due, [&](ShardId shard) { return postponed_.contains(shard); });
   }
-  if (due.empty() || is_running_.exchange(true)) return;
-  const bool is_submitted =
-      pool_.Submit([this, running, shards = std::vector<ShardId>(due.begin(), due.end())] {
-        Run(shards, running);
-        is_running_ = false;
-      });
-  if (!is_submitted) is_running_ = false;
+  if (due.empty()) return;
+  run_.Start([this, running, shards = std::vector<ShardId>(due.begin(), due.end())] {
+    Run(shards, running);
+    return Duration::zero();
+  });
 }
 
 void Adopter::UpdateNotes(const CensusReport& report) {

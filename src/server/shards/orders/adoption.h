@@ -7,7 +7,6 @@
 // Layer: server/shards.
 #pragma once
 
-#include <atomic>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -17,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/os/periodic_task.h"
 #include "base/os/thread.h"
 #include "server/census/census_report.h"
 #include "server/shards/copies/shard_copies.h"
@@ -109,7 +109,6 @@ class Adopter {
   void Commit(Decision decision, const Survey& survey);
 
   const AdopterEnvironment env_;
-  std::atomic<bool> is_running_{false};
   mutable std::mutex mutex_;  ///< Guards the next three.
   std::map<std::pair<ShardId, NodeId>, CopyNote> notes_;
   std::map<ShardId, Instant> postponed_;  ///< Until the next attempt.
@@ -117,6 +116,7 @@ class Adopter {
   /// are not compared again until those nodes change.
   std::map<ShardId, Nodes> diverged_;
   WorkerPool pool_;
+  PeriodicTask run_{pool_, env_.clock};
 };
 
 }  // namespace almanac::server

@@ -18,19 +18,23 @@ constexpr std::chrono::seconds kDeletePollInterval{30};
 DeleteWatch::DeleteWatch(DeleteWatchEnvironment environment)
     : env_(std::move(environment)), pool_("delete-watch", 1, 1) {}
 
+std::shared_ptr<DeleteWatch::TermState> DeleteWatch::CurrentState() const {
+  const auto term = env_.term();
+  return term ? term->Keep<TermState>() : std::make_shared<TermState>();
+}
+
 void DeleteWatch::Tick() {
-  const Instant now = env_.clock.Now();
-  if (!env_.is_leader()) {
-    const std::lock_guard lock(mutex_);
-    running_.clear();
-    next_poll_ = Instant::min();
-  } else if (now >= next_poll_ && !env_.report()->nodes.empty()) {
-    next_poll_ = now + kDeletePollInterval;
-    static_cast<void>(pool_.Submit([this] { Poll(); }));
-  }
+  const auto term = env_.term();
+  if (!term || poll_.is_running() || env_.report()->nodes.empty()) return;
+  if (std::exchange(term->Keep<TermState>()->has_polled, true) && !poll_.IsDue()) return;
+  poll_.Start([this] {
+    Poll();
+    return kDeletePollInterval;
+  });
 }
 
 void DeleteWatch::Poll() {
+  const auto state = CurrentState();
   const auto report = env_.report();
   std::vector<const model::Node*> nodes;
   for (const DataNodeReport& node : report->nodes) {
@@ -41,12 +45,12 @@ void DeleteWatch::Poll() {
       nodes, [this](const model::Node* node) { return env_.list(node->tcp_address); });
   const Instant now = env_.clock.Now();
   const std::lock_guard lock(mutex_);
-  RunningDeletes before = std::exchange(running_, {});
+  RunningDeletes before = std::exchange(state->running, {});
   for (std::size_t at = 0; at < nodes.size(); ++at) {
     const NodeId id = nodes[at]->id;
     std::vector<datanode::RunningDelete>& deletes = lists[at] ? *lists[at] : before[id];
     for (const datanode::RunningDelete& each : deletes) seen_at_[each.database] = now;
-    if (!deletes.empty()) running_[id] = std::move(deletes);
+    if (!deletes.empty()) state->running[id] = std::move(deletes);
   }
   std::erase_if(seen_at_, [&](const auto& each) {
     return each.second < now && model::FindDatabase(*report->cluster, each.first) == nullptr;
@@ -54,8 +58,9 @@ void DeleteWatch::Poll() {
 }
 
 RunningDeletes DeleteWatch::running() const {
+  const auto state = CurrentState();
   const std::lock_guard lock(mutex_);
-  return running_;
+  return state->running;
 }
 
 std::set<std::string> DeleteWatch::FindDeleting(Instant since) {

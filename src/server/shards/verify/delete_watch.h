@@ -16,9 +16,11 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/os/periodic_task.h"
 #include "base/os/thread.h"
 #include "datanode/running_deletes.h"
 #include "server/census/census_report.h"
+#include "store/leader_term.h"
 
 namespace almanac::server {
 
@@ -26,8 +28,9 @@ namespace almanac::server {
 using RunningDeletes = std::map<NodeId, std::vector<datanode::RunningDelete>>;
 
 struct DeleteWatchEnvironment {
-  const Clock& clock;               ///< Outlives the watch.
-  std::function<bool()> is_leader;  ///< Must not block; nor must `report`.
+  const Clock& clock;  ///< Outlives the watch.
+  /// As store::TermWatch::current(). It must not block; nor must `report`.
+  std::function<std::shared_ptr<store::LeaderTerm>()> term;
   std::function<std::shared_ptr<const CensusReport>()> report;
   /// Calls the node at this TCP address. Blocks for a few seconds at most.
   std::function<Result<std::vector<datanode::RunningDelete>>(const std::string&)> list;
@@ -52,14 +55,22 @@ class DeleteWatch {
   [[nodiscard]] std::set<std::string> FindDeleting(Instant since);
 
  private:
+  /// What the watch keeps for one term.
+  struct TermState {
+    bool has_polled = false;  ///< Confined to Tick().
+    RunningDeletes running;   ///< Guarded by mutex_.
+  };
+
+  /// On a follower, it returns a new state, which nothing keeps.
+  [[nodiscard]] std::shared_ptr<TermState> CurrentState() const;
   void Poll();
 
   const DeleteWatchEnvironment env_;
-  Instant next_poll_ = Instant::min();  ///< Confined to Tick().
-  mutable std::mutex mutex_;            ///< Guards the next two.
-  RunningDeletes running_;
-  std::map<std::string, Instant> seen_at_;  ///< By database.
+  mutable std::mutex mutex_;
+  /// By database; guarded by mutex_. It outlives a term, because `heal` may still be comparing.
+  std::map<std::string, Instant> seen_at_;
   WorkerPool pool_;
+  PeriodicTask poll_{pool_, env_.clock};
 };
 
 }  // namespace almanac::server

@@ -33,7 +33,8 @@ TEST(DeleteWatch, ASilentNodeKeepsItsDeletesUntilItIsDown) {
   report->nodes[0].last_contact = WallTime();
   Result<Deletes> response = Deletes({{"db", std::chrono::seconds(3)}});
   int calls = 0;
-  DeleteWatch watch({clock, [] { return true; }, [&] { return report; },
+  auto term = std::make_shared<store::LeaderTerm>(clock.Now());
+  DeleteWatch watch({clock, [&] { return term; }, [&] { return report; },
                      [&](const std::string& /*address*/) {
                        ++calls;
                        return response;
@@ -46,6 +47,9 @@ TEST(DeleteWatch, ASilentNodeKeepsItsDeletesUntilItIsDown) {
   EXPECT_EQ(calls, 1) << "a node that has never responded gets no call";
   response = Fail(ErrorCode::kTimeout, "no response");
   EXPECT_EQ(find_deleting(), std::set<std::string>{"db"});
+  const auto first = std::exchange(term, std::make_shared<store::LeaderTerm>(clock.Now()));
+  EXPECT_TRUE(watch.running().empty()) << "a new term knows nothing";
+  term = first;
   report->nodes[0].state = DataNodeState::kDown;
   EXPECT_TRUE(find_deleting().empty());
   EXPECT_TRUE(watch.running().empty());

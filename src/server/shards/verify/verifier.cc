@@ -36,8 +36,8 @@ std::size_t CountUnchangedFindings(const CensusReport& report) {
 Verifier::Verifier(ShardsConfig config, VerifierEnvironment environment)
     : config_(std::move(config)),
       env_(std::move(environment)),
-      schedule_(config_.verify_interval),
-      tick_(is_enabled() ? schedule_.tick() : std::chrono::seconds(10)),
+      tick_(is_enabled() ? CheckSchedule(config_.verify_interval).tick()
+                         : std::chrono::seconds(10)),
       speed_(config_.verify_rate),
       pool_("verify", 3, 3) {}
 
@@ -45,32 +45,23 @@ void Verifier::Tick() {
   const auto cluster = env_.store.cluster();
   const bool has_work = cluster->feature_level() >= model::RecordVerdicts::kLevel &&
                         cluster->public_state().max_shard_id != ShardId();
-  const std::optional<Term> term = has_work ? env_.store.leading_term() : std::nullopt;
+  const auto term = has_work ? env_.store.term() : nullptr;
   const Instant now = env_.clock.Now();
   const std::lock_guard lock(mutex_);
   if (now >= heal_deadline_) heal_stop_.request_stop();
   if (stop_.stop_requested()) return;
-  if (std::exchange(term_, term) != term) {
-    std::exchange(term_stop_, {}).request_stop();
-    for (Lane& lane : lanes_) lane.backlog.clear();
-    backlog_.reset();
-    next_round_ = now + tick_;
-  }
-  if (!term || is_in_round_ || now < std::min(next_round_, next_notes_)) return;
-  const bool compares = now >= next_round_;
-  if (compares) next_round_ = now + tick_;
-  is_in_round_ = pool_.Submit([this, current = *term, compares] {
-    Round(current, compares);
-    const std::lock_guard ending(mutex_);
-    is_in_round_ = false;
-  });
+  term_ = term ? term->Keep<TermState>(*term, config_, now + tick_) : nullptr;
+  if (!term_ || round_.is_running()) return;
+  const bool compares = now >= term_->next_round;
+  if (!compares && !round_.IsDue()) return;
+  if (compares) term_->next_round = now + tick_;
+  round_.Start([this, state = term_, compares] { return Round(*state, compares); });
 }
 
 void Verifier::Stop() {
   {
     const std::lock_guard lock(mutex_);
     stop_.request_stop();
-    term_stop_.request_stop();
     heal_stop_.request_stop();
   }
   pool_.Stop();
@@ -78,71 +69,67 @@ void Verifier::Stop() {
 
 std::optional<VerificationBacklog> Verifier::backlog() const {
   const std::lock_guard lock(mutex_);
-  return backlog_;
+  return term_ ? term_->backlog : std::nullopt;
 }
 
-void Verifier::Round(Term term, bool compares) {
-  if (std::exchange(scheduled_term_, term) != term) {
-    schedule_ = CheckSchedule(config_.verify_interval);
-    noted_tally_ = nullptr;
-  }
+Duration Verifier::Round(TermState& term, bool compares) {
   const Instant began = env_.clock.Now();
   // Update the notes after every new listing: a shard lost before it is noted goes unnoticed.
-  if (compares || env_.report()->shards != noted_tally_) UpdateNotes();
+  if (compares || env_.report()->shards != term.noted_tally) UpdateNotes(term);
   const Instant now = env_.clock.Now();
   // A comparison closes only the doubts that were committed before it was planned.
-  if (compares) CompareRound();
-  const std::lock_guard lock(mutex_);
-  next_notes_ = now + std::clamp<Duration>((now - began) * kNotesShare, kBetweenRounds,
-                                           std::max<Duration>(tick_, kBetweenRounds));
+  if (compares) CompareRound(term);
+  const Duration pause = std::clamp<Duration>((now - began) * kNotesShare, kBetweenRounds,
+                                              std::max<Duration>(tick_, kBetweenRounds));
+  return now + pause - env_.clock.Now();
 }
 
-void Verifier::CompareRound() {
+void Verifier::CompareRound(TermState& term) {
   std::vector<Finished> finished;
   {
     const std::lock_guard lock(mutex_);
-    finished.swap(finished_);
+    finished.swap(term.finished);
   }
-  Record(finished);
+  Record(term, finished);
   {
     const std::lock_guard lock(mutex_);
-    for (const Finished& one : finished) in_work_.erase(one.check.shard.id);
+    for (const Finished& one : finished) term.in_work.erase(one.check.shard.id);
   }
   const auto report = env_.report();
-  ForgetVerdicts(*report);
+  ForgetVerdicts(term, *report);
   if (!is_enabled()) return;
   const LogIndex disks_as_of = model::DisksAsOf(*env_.store.cluster());
   if (std::vector<model::ShardTask> repairs = DueRepairs(*report); !repairs.empty()) {
     Repair(std::move(repairs), disks_as_of);
   }
   const Instant now = env_.clock.Now();
-  DueChecks due = schedule_.Due(*env_.store.cluster(), *report, StatisticsTime(*report), now,
-                                env_.clock.WallNow());
+  DueChecks due = term.schedule.Due(*env_.store.cluster(), *report, StatisticsTime(term, *report),
+                                    now, env_.clock.WallNow());
   const bool needs_statistics = due.needs_statistics;
   const bool needs_listings = due.at_rest + due.busy > 0 || !finished.empty();
-  Dispatch(std::move(due), *report);
-  if (needs_statistics) static_cast<void>(RefreshStatistics(now, /*is_urgent=*/false));
+  Dispatch(term, std::move(due), *report);
+  if (needs_statistics) static_cast<void>(RefreshStatistics(term, now, /*is_urgent=*/false));
   if (needs_listings) env_.hurry();
 }
 
-std::shared_ptr<const CensusReport> Verifier::RefreshStatistics(Instant not_before,
+std::shared_ptr<const CensusReport> Verifier::RefreshStatistics(TermState& term, Instant not_before,
                                                                 bool is_urgent) {
   auto report = env_.refresh(not_before, is_urgent);
   if (!report) return env_.report();
-  refreshed_at_ = std::max(refreshed_at_, not_before);
+  term.refreshed_at = std::max(term.refreshed_at, not_before);
   return *std::move(report);
 }
 
-Instant Verifier::StatisticsTime(const CensusReport& report) const {
+Instant Verifier::StatisticsTime(const TermState& term, const CensusReport& report) {
   Instant oldest = Instant::max();
   for (const DataNodeReport& node : report.nodes) {
     if (node.state == DataNodeState::kDown) continue;
     const Instant read_at = node.activity ? node.activity->asked_at : Instant::min();
     // A refresh leaves out a node that rests from its last read; only one that fails is excused.
     const bool is_excused = !node.has_workload() || node.state == DataNodeState::kBusy;
-    oldest = std::min(oldest, is_excused ? std::max(read_at, refreshed_at_) : read_at);
+    oldest = std::min(oldest, is_excused ? std::max(read_at, term.refreshed_at) : read_at);
   }
-  return oldest == Instant::max() ? refreshed_at_ : oldest;
+  return oldest == Instant::max() ? term.refreshed_at : oldest;
 }
 
 std::set<std::string> Verifier::FindDeleting(Instant since) const {
@@ -158,7 +145,7 @@ bool Verifier::Commit(const model::Command& command) {
   return done.has_value();
 }
 
-void Verifier::Dispatch(DueChecks due, const CensusReport& report) {
+void Verifier::Dispatch(TermState& term, DueChecks due, const CensusReport& report) {
   // If the report predates the last verdicts, their shards count as verified only next round.
   VerificationBacklog backlog{
       .at_rest = report.shards->verified + due.at_rest + CountUnchangedFindings(report),
@@ -167,8 +154,8 @@ void Verifier::Dispatch(DueChecks due, const CensusReport& report) {
   const Instant now = env_.clock.Now();
   const auto deleting = due.checks.empty() ? std::set<std::string>() : FindDeleting(now);
   const std::lock_guard lock(mutex_);
-  for (Lane& lane : lanes_) lane.backlog.clear();
-  if (term_ != scheduled_term_) return;
+  for (Lane& lane : term.lanes) lane.backlog.clear();
+  if (term.stop.stop_requested()) return;
   for (ReplicaCheck& check : due.checks) {
     // A shard that only lacks digests counts as verified, so its wait must raise no alert.
     if (check.urgency != CheckUrgency::kDigests) {
@@ -176,46 +163,48 @@ void Verifier::Dispatch(DueChecks due, const CensusReport& report) {
       backlog.bytes += check.total();
       backlog.longest_wait = std::max(backlog.longest_wait, now - check.due_since);
     }
-    if (in_work_.contains(check.shard.id) || deleting.contains(check.shard.database)) continue;
-    lanes_.at(check.urgency == CheckUrgency::kSuspect ? 0 : 1).backlog.push_back(std::move(check));
+    if (term.in_work.contains(check.shard.id) || deleting.contains(check.shard.database)) continue;
+    term.lanes.at(check.urgency == CheckUrgency::kSuspect ? 0 : 1)
+        .backlog.push_back(std::move(check));
   }
   backlog.time_left = speed_.TimeFor(backlog.shards, backlog.bytes);
-  backlog_ = backlog;
-  for (Lane& lane : lanes_) {
+  term.backlog = backlog;
+  for (Lane& lane : term.lanes) {
     if (lane.is_running || lane.backlog.empty()) continue;
-    lane.is_running = pool_.Submit([this, &lane] { Work(lane); });
+    lane.is_running =
+        pool_.Submit([this, state = term.shared_from_this(), &lane] { Work(*state, lane); });
   }
 }
 
-std::optional<ReplicaCheck> Verifier::TakeNext(Lane& lane) {
-  const bool allows_periodic = env_.clock.Now() >= next_periodic_;
+std::optional<ReplicaCheck> Verifier::TakeNext(const TermState& term, Lane& lane) const {
+  const bool allows_periodic = env_.clock.Now() >= term.next_periodic;
   const auto next = std::ranges::find_if(lane.backlog, [&](const ReplicaCheck& check) {
     return allows_periodic || check.urgency != CheckUrgency::kPeriodic;
   });
-  if (next == lane.backlog.end() || stop_.stop_requested()) return std::nullopt;
+  if (next == lane.backlog.end() || term.stop.stop_requested()) return std::nullopt;
   ReplicaCheck check = std::move(*next);
   lane.backlog.erase(next);
   return check;
 }
 
-void Verifier::Work(Lane& lane) {
+void Verifier::Work(TermState& term, Lane& lane) {
   std::unique_lock lock(mutex_);
-  while (std::optional<ReplicaCheck> check = TakeNext(lane)) {
-    in_work_.insert(check->shard.id);
-    const std::stop_token stop = term_stop_.get_token();
+  while (std::optional<ReplicaCheck> check = TakeNext(term, lane)) {
+    term.in_work.insert(check->shard.id);
     lock.unlock();
-    Finished finished = Compare(*std::move(check), env_.paced, stop);
+    Finished finished = Compare(*std::move(check), env_.paced, term.stop);
     lock.lock();
     const Duration took = finished.ended - finished.began;
     if (finished.verdict) speed_.Add(finished.check.total(), took);
     // Periodic comparisons get half of the time, and so half of verify-rate. They pause in bursts.
     if (finished.check.urgency == CheckUrgency::kPeriodic) {
-      next_periodic_ = std::max(next_periodic_, finished.began - tick_) + 2 * took;
+      term.next_periodic = std::max(term.next_periodic, finished.began - tick_) + 2 * took;
     }
-    finished_.push_back(std::move(finished));
+    term.finished.push_back(std::move(finished));
   }
   lane.is_running = false;
-  if (!finished_.empty()) next_round_ = std::min(next_round_, env_.clock.Now() + kBetweenRounds);
+  if (!term.finished.empty())
+    term.next_round = std::min(term.next_round, env_.clock.Now() + kBetweenRounds);
 }
 
 Verifier::Finished Verifier::Compare(ReplicaCheck check, copies::ShardCopies& copies,

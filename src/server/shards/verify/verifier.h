@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/os/periodic_task.h"
 #include "base/os/thread.h"
 #include "config/config.h"
 #include "server/placement/layout.h"
@@ -58,7 +59,7 @@ class Verifier {
 
   /// Never blocks. Call it a few times a second.
   void Tick();
-  /// Returns when no call is running.
+  /// Returns when no call is running. End the term first, which interrupts the comparisons.
   void Stop();
 
   [[nodiscard]] bool is_enabled() const { return config_.verifies(); }
@@ -84,31 +85,55 @@ class Verifier {
     std::deque<ReplicaCheck> backlog;
     bool is_running = false;
   };
+  /// What the verifier keeps for one term.
+  struct TermState : std::enable_shared_from_this<TermState> {
+    TermState(const store::LeaderTerm& term, const ShardsConfig& config, Instant first_round)
+        : stop(term.stop()), schedule(config.verify_interval), next_round(first_round) {}
+
+    const std::stop_token stop;
+
+    // Confined to Round(), of which one runs at a time.
+    CheckSchedule schedule;
+    std::shared_ptr<const ShardTally> noted_tally;  ///< The tally that the notes already reflect.
+    Instant refreshed_at = Instant::min();
+    std::set<model::JobId> examined;  ///< Jobs that ShardsWithUnrecordedFaults() has already read.
+
+    // Guarded by mutex_.
+    Instant next_round;
+    std::array<Lane, 2> lanes;
+    std::set<ShardId> in_work;  ///< Being compared, or in `finished`.
+    std::vector<Finished> finished;
+    Instant next_periodic = Instant::min();  ///< The earliest start of a periodic comparison.
+    std::optional<VerificationBacklog> backlog;
+  };
 
   static constexpr std::size_t kVerdictsPerEntry = 2000;
 
-  void Round(Term term, bool compares);
+  /// Returns the pause before the next update of the notes.
+  [[nodiscard]] Duration Round(TermState& term, bool compares);
   /// These run inside Round(), except that MarkFlaws() also calls Commit().
-  void CompareRound();
-  void UpdateNotes();
-  [[nodiscard]] std::shared_ptr<const CensusReport> RefreshStatistics(Instant not_before,
+  void CompareRound(TermState& term);
+  void UpdateNotes(TermState& term);
+  [[nodiscard]] std::shared_ptr<const CensusReport> RefreshStatistics(TermState& term,
+                                                                      Instant not_before,
                                                                       bool is_urgent);
-  [[nodiscard]] Instant StatisticsTime(const CensusReport& report) const;
-  void Record(const std::vector<Finished>& finished);
-  void ForgetVerdicts(const CensusReport& report);
-  [[nodiscard]] std::set<ShardId> ShardsWithUnrecordedFaults(const model::Cluster& cluster,
-                                                             const CensusReport& report);
+  [[nodiscard]] static Instant StatisticsTime(const TermState& term, const CensusReport& report);
+  void Record(TermState& term, const std::vector<Finished>& finished);
+  void ForgetVerdicts(TermState& term, const CensusReport& report);
+  [[nodiscard]] static std::set<ShardId> ShardsWithUnrecordedFaults(TermState& term,
+                                                                    const model::Cluster& cluster,
+                                                                    const CensusReport& report);
   [[nodiscard]] std::vector<model::ShardTask> DueRepairs(const CensusReport& report) const;
   void Repair(std::vector<model::ShardTask> tasks, LogIndex disks_as_of);
-  void Dispatch(DueChecks due, const CensusReport& report);
+  void Dispatch(TermState& term, DueChecks due, const CensusReport& report);
   bool Commit(const model::Command& command);
   /// Blocks. The replicas of these databases may differ without a loss, and a merge would undo the
   /// delete. A comparison's flush would also stall a node on which the delete is deadlocked.
   [[nodiscard]] std::set<std::string> FindDeleting(Instant since) const;
 
-  void Work(Lane& lane);
+  void Work(TermState& term, Lane& lane);
   /// Needs mutex_. Nothing if no check may begin now.
-  [[nodiscard]] std::optional<ReplicaCheck> TakeNext(Lane& lane);
+  [[nodiscard]] std::optional<ReplicaCheck> TakeNext(const TermState& term, Lane& lane) const;
   [[nodiscard]] Finished Compare(ReplicaCheck check, copies::ShardCopies& copies,
                                  const std::stop_token& stop);
 
@@ -116,32 +141,19 @@ class Verifier {
   const VerifierEnvironment env_;
   std::atomic<std::uint64_t> bytes_read_{0};
   std::stop_source stop_;
-
-  /// Confined to Round(), of which one runs at a time.
-  std::optional<Term> scheduled_term_;
-  CheckSchedule schedule_;
-  std::shared_ptr<const ShardTally> noted_tally_;  ///< The tally that the notes already reflect.
-  Instant refreshed_at_ = Instant::min();
-  std::map<ShardId, Instant> repaired_at_;
-  std::set<model::JobId> examined_;  ///< Jobs that ShardsWithUnrecordedFaults() has already read.
   const Duration tick_;
+  /// Confined to Round(). It outlives a term, so that elections cause no additional repairs.
+  std::map<ShardId, Instant> repaired_at_;
 
-  mutable std::mutex mutex_;  ///< Guards the rest.
-  std::optional<Term> term_;
-  std::stop_source term_stop_;
-  Instant next_round_ = Instant::min();
-  Instant next_notes_ = Instant::min();
-  bool is_in_round_ = false;
-  std::array<Lane, 2> lanes_;
-  std::set<ShardId> in_work_;  ///< Being compared, or in `finished_`.
-  std::vector<Finished> finished_;
-  Instant next_periodic_ = Instant::min();  ///< The earliest start of a periodic comparison.
-  ComparisonSpeed speed_;
-  std::optional<VerificationBacklog> backlog_;
+  mutable std::mutex mutex_;         ///< Guards the next four.
+  std::shared_ptr<TermState> term_;  ///< As of the last tick. Null on a follower.
+  ComparisonSpeed speed_;  ///< Outlives a term, because it describes the nodes and the network.
+  // These two belong to a request, not to a term.
   std::stop_source heal_stop_;
   Instant heal_deadline_ = Instant::max();
 
   WorkerPool pool_;
+  PeriodicTask round_{pool_, env_.clock};
 };
 
 }  // namespace almanac::server

@@ -102,7 +102,7 @@ void LogFinding(const model::ShardVerdict& verdict) {
 
 }  // namespace
 
-void Verifier::Record(const std::vector<Finished>& finished) {
+void Verifier::Record(TermState& term, const std::vector<Finished>& finished) {
   std::set<std::pair<ShardId, NodeId>> queued;
   std::set<std::string> deleting;
   const auto finding = std::ranges::find_if(
@@ -111,7 +111,7 @@ void Verifier::Record(const std::vector<Finished>& finished) {
   // A node whose queues cannot be read counts as having none. Otherwise it would suppress every
   // finding; besides, a value that waits in its queue really is missing from the replica.
   if (finding != finished.rend()) {
-    queued = RefreshStatistics(finding->ended, /*is_urgent=*/true)->QueuedCopies();
+    queued = RefreshStatistics(term, finding->ended, /*is_urgent=*/true)->QueuedCopies();
     deleting = FindDeleting(std::ranges::min_element(finished, {}, &Finished::began)->began);
   }
   const auto cluster = env_.store.cluster();
@@ -132,7 +132,7 @@ void Verifier::Record(const std::vector<Finished>& finished) {
       result = is_changing ? std::nullopt : WithoutQueuedDifferences(one.check, *result, queued);
     }
     const model::ShardVerdict* verdict = result ? &*result : nullptr;
-    if (!schedule_.Conclude(one.check, verdict, one.ended) || verdict == nullptr) continue;
+    if (!term.schedule.Conclude(one.check, verdict, one.ended) || verdict == nullptr) continue;
     if (!IsSameFinding(model::ObservationsOf(*cluster).verdicts.Find(shard), *verdict)) {
       LogFinding(*verdict);
     }
@@ -145,13 +145,14 @@ void Verifier::Record(const std::vector<Finished>& finished) {
 // Returns the shards in which a newly ended `entropy show` job found a fault that no verdict
 // records. Only such a job finds damage that leaves a listing unchanged, or a small loss in a shard
 // that takes writes.
-std::set<ShardId> Verifier::ShardsWithUnrecordedFaults(const model::Cluster& cluster,
+std::set<ShardId> Verifier::ShardsWithUnrecordedFaults(TermState& term,
+                                                       const model::Cluster& cluster,
                                                        const CensusReport& report) {
   std::set<ShardId> shards;
-  const std::set<model::JobId> examined = std::exchange(examined_, {});
+  const std::set<model::JobId> examined = std::exchange(term.examined, {});
   for (const auto& job : model::JobsOf(cluster).jobs) {
     if (job->kind != model::JobKind::kCompare || !model::HasEnded(job->state)) continue;
-    examined_.insert(job->id);
+    term.examined.insert(job->id);
     if (examined.contains(job->id)) continue;
     job->tasks.ForEach([&](const auto& task) {
       using enum model::TaskResult;
@@ -172,14 +173,14 @@ std::set<ShardId> Verifier::ShardsWithUnrecordedFaults(const model::Cluster& clu
   return shards;
 }
 
-void Verifier::ForgetVerdicts(const CensusReport& report) {
+void Verifier::ForgetVerdicts(TermState& term, const CensusReport& report) {
   const auto cluster = env_.store.cluster();
-  const std::set<ShardId> contradicted = ShardsWithUnrecordedFaults(*cluster, report);
-  for (const ShardId shard : contradicted) schedule_.Suspect(shard);
+  const std::set<ShardId> contradicted = ShardsWithUnrecordedFaults(term, *cluster, report);
+  for (const ShardId shard : contradicted) term.schedule.Suspect(shard);
   model::RecordVerdicts command;
   const auto commit = [&] {
     // If the commit fails, the next round must read the same jobs again.
-    if (!Commit(std::exchange(command, {}))) examined_.clear();
+    if (!Commit(std::exchange(command, {}))) term.examined.clear();
   };
   const std::set<ShardId> outdated = ShardsWithOutdatedVerdicts(*cluster, report);
   model::ObservationsOf(*cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict&) {
@@ -192,12 +193,12 @@ void Verifier::ForgetVerdicts(const CensusReport& report) {
   if (!command.forgotten.empty()) commit();
 }
 
-void Verifier::UpdateNotes() {
+void Verifier::UpdateNotes(TermState& term) {
   const auto report = env_.report();
   const auto cluster = env_.store.cluster();
   if (cluster->feature_level() < model::NoteShards::kLevel) return;
   const std::vector<model::Command> commands = LedgerCommands(*cluster, *report);
-  noted_tally_ = commands.empty() ? report->shards : nullptr;
+  term.noted_tally = commands.empty() ? report->shards : nullptr;
   for (const model::Command& command : commands) {
     if (!Commit(command)) break;
   }

@@ -1,0 +1,74 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "daemon/supervisor.h"
+
+#include "server/fitness/standing.h"
+
+namespace almanac::apps {
+namespace {
+
+bool WatchesActivity(const server::ShardsConfig& shards) {
+  return shards.node_statistics == "auto" ? shards.verifies() : shards.node_statistics == "on";
+}
+
+}  // namespace
+
+Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_time,
+                       const SupervisorEffects& effects)
+    : terms_(effects.store, effects.clock),
+      job_store_(effects.store, terms_, effects.clock),
+      jobs_(config,
+            {job_store_, effects.copies, effects.nodes, effects.clock, effects.random,
+             [this] { return census_.report(); },
+             [this](NodeId node) { return losses_.WhyUnconfirmed(node); }},
+            step_down_time),
+      census_({.store = effects.store,
+               .announcements = effects.announcements,
+               .nodes = effects.nodes,
+               .ping = effects.ping,
+               .clock = effects.clock,
+               .tally = server::fitness::UpdateTally,
+               .on_round = effects.on_round,
+               .is_copy_refused = effects.is_copy_refused,
+               .is_current = effects.is_current,
+               .term = [this] { return terms_.current(); },
+               .is_uploading = [this](NodeId node) { return jobs_.IsUploadingTo(node); },
+               .watches_activity = WatchesActivity(config),
+               .find_wrong_clocks = effects.find_wrong_clocks,
+               .is_dns_failing = effects.is_dns_failing}),
+      deletes_({effects.clock, [this] { return terms_.current(); },
+                [this] { return census_.report(); }, effects.list_deletes}),
+      verifier_(config, {job_store_, effects.paced_copies, effects.copies, effects.clock,
+                         [this] { return census_.report(); }, [this] { census_.Hurry(); },
+                         [this](Instant not_before, bool is_urgent) {
+                           using enum server::Urgency;
+                           return census_.RefreshActivity(not_before, is_urgent ? kAtOnce : kSparing);
+                         },
+                         [this](Instant since) { return deletes_.FindDeleting(since); }}),
+      losses_(config.auto_refill, {job_store_, census_, effects.nodes, effects.disks, effects.clock,
+                                   effects.random, effects.stop}),
+      verdicts_(effects.store, census_, effects.clock),
+      observer_(effects.store, census_, effects.background, effects.clock) {}
+
+void Supervisor::Tick() {
+  census_.Tick();
+  jobs_.Tick();
+  verifier_.Tick();
+  deletes_.Tick();
+  losses_.Tick();
+  verdicts_.Tick();
+  observer_.Tick();
+  terms_.Tick();
+}
+
+void Supervisor::Stop() {
+  terms_.Stop();
+  verdicts_.Stop();
+  census_.Stop();
+  verifier_.Stop();
+  deletes_.Stop();
+  losses_.Stop();
+  jobs_.Stop();
+}
+
+}  // namespace almanac::apps

@@ -1,0 +1,85 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Assembles the components with which a server watches the data nodes and, while it leads, acts on
+// what it sees. The daemon gives it real effects, and a simulation gives it modelled ones.
+//
+// Layer: apps.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "config/config.h"
+#include "server/census/census.h"
+#include "server/gateways/verdict_desk.h"
+#include "server/health/observer.h"
+#include "server/shards/disks/return_watch.h"
+#include "server/shards/driver/job_driver.h"
+#include "server/shards/verify/delete_watch.h"
+#include "server/shards/verify/verifier.h"
+#include "store/leader_term.h"
+
+namespace almanac::apps {
+
+/// The referenced objects must outlive the supervisor. CensusEnvironment and DeleteWatchEnvironment
+/// describe the functions.
+struct SupervisorEffects {
+  store::Store& store;  ///< It must not be attached yet.
+  const server::AnnouncementTable& announcements;
+  const Clock& clock;
+  Random& random;
+  WorkerPool& background;  ///< Stop it before the supervisor is destroyed.
+  datanode::NodeObserver& nodes;
+  server::copies::ShardCopies& copies;
+  server::copies::ShardCopies& paced_copies;  ///< Within verify-rate.
+  server::DiskCalls disks;
+  std::function<datanode::PingResult(const std::string&)> ping;
+  std::function<Result<std::vector<datanode::RunningDelete>>(const std::string&)> list_deletes;
+  std::function<bool()> is_current;
+  std::function<void(const server::CensusReport&)> on_round = nullptr;
+  std::function<bool(ShardId, NodeId)> is_copy_refused = nullptr;
+  std::function<std::map<NodeId, Duration>()> find_wrong_clocks = nullptr;
+  server::DnsCheck is_dns_failing = nullptr;
+  std::stop_token stop{};  ///< Interrupts the calls to data nodes.
+};
+
+/// Thread-safe.
+class Supervisor {
+ public:
+  /// `step_down_time`: how long a deposed leader can take to notice that.
+  Supervisor(const server::ShardsConfig& config, Duration step_down_time,
+             const SupervisorEffects& effects);
+  ~Supervisor() { Stop(); }
+  Supervisor(const Supervisor&) = delete;
+  Supervisor& operator=(const Supervisor&) = delete;
+
+  [[nodiscard]] store::TermWatch& terms() { return terms_; }
+  [[nodiscard]] server::Census& census() { return census_; }
+  [[nodiscard]] server::JobDriver& jobs() { return jobs_; }
+  [[nodiscard]] server::DeleteWatch& deletes() { return deletes_; }
+  [[nodiscard]] server::Verifier& verifier() { return verifier_; }
+  [[nodiscard]] server::ReturnWatch& losses() { return losses_; }
+  [[nodiscard]] server::VerdictDesk& verdicts() { return verdicts_; }
+
+  /// Starts what is due. Call it a few times a second, from one thread. It never blocks.
+  void Tick();
+  /// Ends the term, and returns when no thread of its own runs. Trigger `stop` first.
+  void Stop();
+
+ private:
+  store::TermWatch terms_;
+  server::ReplicatedJobStore job_store_;
+  server::JobDriver jobs_;
+  server::Census census_;
+  server::DeleteWatch deletes_;
+  server::Verifier verifier_;
+  server::ReturnWatch losses_;
+  server::VerdictDesk verdicts_;
+  server::Observer observer_;
+};
+
+}  // namespace almanac::apps
