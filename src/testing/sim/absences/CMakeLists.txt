@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_test(absences_test OPTIMIZED SOURCES absences_test.cc LABELS sim
-  DEPS almanac_gateway almanac_http_json almanac_server_gateways almanac_server_disks almanac_server_verify almanac_sim_http almanac_testing)
+  DEPS almanac_gateway almanac_http_json almanac_server_supervisor almanac_sim_http almanac_testing)
 if(ALMANAC_TESTS AND NOT ALMANAC_SANITIZE)
   add_custom_target(absence_seeds_test)
   add_dependencies(absence_seeds_test absences_test)

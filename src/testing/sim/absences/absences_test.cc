@@ -6,12 +6,15 @@
 #include <cstdlib>
 #include <functional>
 #include <iostream>
+#include <map>
 #include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
 #include "base/log.h"
 #include "testing/sim/absences/copy_scenario.h"
+#include "testing/sim/absences/leader_scenario.h"
 #include "testing/sim/absences/scenario.h"
 #include "testing/sim/fiber_scheduler.h"
 
@@ -21,6 +24,20 @@ namespace {
 std::uint64_t Setting(const char* name, std::uint64_t fallback) {
   const char* value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): one thread.
   return value != nullptr ? std::stoull(value) : fallback;
+}
+
+/// The first and the last occurrence of each violation.
+std::string Summarize(const std::vector<std::string>& violations) {
+  std::map<std::string, std::pair<std::string, std::string>> times;
+  for (const std::string& violation : violations) {
+    const std::size_t colon = violation.find(':');
+    const std::string time = violation.substr(0, colon);
+    times.try_emplace(violation.substr(colon), time, time).first->second.second = time;
+  }
+  std::string text;
+  for (const auto& [what, span] : times)
+    text += "\n  " + span.first + ", last " + span.second + what;
+  return text;
 }
 
 Counts RunWorlds(std::uint64_t usual_seeds, const std::function<void(SimWorld&, Counts&)>& body) {
@@ -35,7 +52,7 @@ Counts RunWorlds(std::uint64_t usual_seeds, const std::function<void(SimWorld&, 
     FiberScheduler scheduler(world.queue());
     static_cast<void>(scheduler.Start([&] { body(world, counts); }));
     while (scheduler.alive() > 0) world.RunFor(seconds(1));
-    EXPECT_TRUE(world.violations().empty()) << "seed " << seed << " " << world.violations().front();
+    EXPECT_TRUE(world.violations().empty()) << "seed " << seed << Summarize(world.violations());
     traces.Add(world.trace().digest());
   }
   std::cout << seeds << " seeds, with the digest " << traces.Finish().value << "\n";
@@ -123,6 +140,68 @@ TEST(Absences, AtRandom) {
   });
   PrintCounts(counts);
   EXPECT_GT(counts["a healthy node was asked"], 0U);
+}
+
+/// The second of three hosts returns from a restart, and gets its handoff 40 s after that.
+void ExpectNoUseOfOwedNode(const std::function<void(LeaderScenario&)>& before,
+                           const std::function<void(LeaderScenario&)>& meanwhile) {
+  Counts counts = RunWorlds(10, [&](SimWorld& world, Counts& own) {
+    LeaderScenario scenario(world, own, 3);
+    before(scenario);
+    scenario.TakeAway(scenario.host(1), Absence::kRestart, seconds(20), seconds(40));
+    scenario.Wait(Between(world.random(), seconds(1), seconds(8)));
+    meanwhile(scenario);
+    scenario.Settle();
+  });
+  EXPECT_GT(counts["an owed copy was judged around an election"], 0U);
+}
+
+TEST(Absences, ADebtOutlastsARestartOfEveryServer) {
+  ExpectNoUseOfOwedNode([](LeaderScenario&) {}, &LeaderScenario::RestartServersInTurn);
+}
+
+TEST(Absences, ADebtOutlastsTheHostWithTheLeaderAndTheQueue) {
+  ExpectNoUseOfOwedNode([](LeaderScenario&) {},
+                        [](LeaderScenario& scenario) { scenario.CutLeadersPower(seconds(25)); });
+}
+
+TEST(Absences, ALateWriteIsNoDebtForANewLeader) {
+  ExpectNoUseOfOwedNode(
+      [](LeaderScenario& scenario) {
+        scenario.TakeAway(scenario.host(2), Absence::kRestart, seconds(2));
+        scenario.Settle();
+      },
+      [](LeaderScenario& scenario) {
+        scenario.DelayWrite(scenario.host(2));
+        scenario.KillLeader();
+      });
+}
+
+TEST(Absences, AnOverdueNodeGetsClientsUnderAnyLeader) {
+  Counts counts = RunWorlds(2, [](SimWorld& world, Counts& own) {
+    LeaderScenario scenario(world, own, 3);
+    scenario.TakeAway(scenario.host(1), Absence::kRestart, seconds(20),
+                      kOverdueAfter + seconds(30));
+    scenario.Wait(kOverdueAfter / 2);
+    scenario.RestartServersInTurn();
+    scenario.Wait(kOverdueAfter / 2);
+    scenario.Settle();
+  });
+  EXPECT_GT(counts["limit: overdue"], 0U);
+}
+
+TEST(Absences, LeadersAtRandom) {
+  Counts counts = RunWorlds(50, [](SimWorld& world, Counts& own) {
+    LeaderScenario scenario(world, own, 3 + world.random().Below(2));
+    for (int episode = 0; episode < 2; ++episode) {
+      scenario.RunRandomEpisode();
+      scenario.Settle();
+    }
+    scenario.CountJobs();
+  });
+  PrintCounts(counts);
+  EXPECT_GT(counts["an owed copy was judged around an election"], 0U);
+  EXPECT_GT(counts["a task has ended as done"], 0U);
 }
 
 TEST(Absences, DeletesAtRandom) {

@@ -1,12 +1,13 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Three servers and some hosts under writes. The servers share one store, so an election is only a
-// time without a leader. Handoff and refills are modelled.
+// Three servers and some hosts under writes. All running servers apply each entry at once, so an
+// election is only a time without a leader. Handoff and refills are modelled.
 //
 // Layer: testing/sim. Use it from a thread of a FiberScheduler.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <functional>
 #include <list>
@@ -17,9 +18,12 @@
 #include <vector>
 
 #include "model/conditions/evidence.h"
+#include "model/lookups.h"
 #include "server/fitness/live_readiness.h"
+#include "store/execute_and_wait.h"
 #include "testing/sim/absences/server.h"
-#include "testing/single_node_consensus.h"
+#include "wire/command_codec.h"
+#include "wire/entry_codec.h"
 
 namespace almanac::testing::sim::absences {
 
@@ -34,7 +38,10 @@ class SimCluster {
  public:
   explicit SimCluster(SimWorld& world, Settings settings = {})
       : world_(world), settings_(settings), http_(world) {
-    Bootstrap();
+    const auto first =
+        model::BootstrapCluster({1}, ServerAddress(1), "meta1:8089", settings_.level);
+    operator_.Start(*operator_.store().Capture(first), last_index_, term_);
+    operator_.Follow(kOperator, term_);
     for (Endpoint server = 1; server <= kServers; ++server) StartServer(server);
     Elect(1);
     Every(milliseconds(250), [this] {
@@ -60,9 +67,10 @@ class SimCluster {
   double death_at_commit = 0;
 
   [[nodiscard]] Endpoint leader() const { return leader_; }
+  [[nodiscard]] Instant elected_at() const { return elected_at_; }
   void Sleep(Duration time) const { SleepFor(world_.clock(), time); }
   [[nodiscard]] std::shared_ptr<const model::Cluster> metadata() const {
-    return store_.view()->cluster;
+    return operator_.store().view()->cluster;
   }
   [[nodiscard]] bool IsRunning(Endpoint server) const { return running_.contains(server); }
   /// There must be a leader.
@@ -77,7 +85,8 @@ class SimCluster {
   /// Waits for a leader.
   void Commit(const model::Command& command) {
     while (leader_ == 0) Sleep(milliseconds(100));
-    CHECK(Execute(command).has_value());
+    const auto executed = store::ExecuteAndWait(operator_.store(), world_.clock(), command);
+    CHECK(executed.has_value(), executed ? "" : executed.error().message);
   }
 
   /// The answer of GET /data-ready.
@@ -133,67 +142,73 @@ class SimCluster {
     shards[id] = {owners, world_.clock().Now()};
   }
 
-  void Depose() {
-    leader_ = 0;
-    consensus_->LoseLeadership();
-  }
+  void Depose() { SetLeader(0); }
   void Elect(Endpoint server) {
-    leader_ = server;
-    consensus_->BecomeLeader();
+    term_ = term_.Next();
+    elected_at_ = world_.clock().Now();
+    SetLeader(server);
   }
+  /// Its running calls still end, but it commits nothing more.
   void EndServer(Endpoint number) {
     http_.Close(ServerAddress(number));
-    running_.at(number)->Kill();
+    running_.at(number)->replica().Follow(RaftId(), term_);
     running_.erase(number);
   }
   void StartServer(Endpoint number) {
-    using enum Role;
-    Server* server = running_[number] = &servers_.emplace_back(
-        ServerEnvironment{world_, store_, terms_, announcements_, hosts, settings_,
-                          std::bind_front(&SimCluster::ExecuteOrDie, this)},
-        [this, number] {
-          return leader_ == 0 ? kOutdated : leader_ == number ? kLeader : kFollower;
-        });
+    Server* server = running_[number] =
+        &servers_.emplace_back(ServerEnvironment{world_, announcements_, hosts, settings_},
+                               RaftId(number), std::bind_front(&SimCluster::Order, this));
+    server->replica().Start(*operator_.store().TakeSnapshot(), last_index_, term_);
+    server->replica().Follow(RaftId(leader_), term_);
     http_.Place(ServerAddress(number), number);
     http_.Listen(ServerAddress(number), {number, std::make_shared<SimLoop>(world_.queue()),
                                          std::bind_front(&Server::Handle, server), nullptr});
   }
 
  private:
+  static constexpr RaftId kOperator{kServers + 1};
+
   static bool TakesWrites(const Host& host) { return host.answers() && host.is_attached(); }
 
   [[nodiscard]] Host& HostOf(NodeId id) { return *std::ranges::find(hosts, id, &Host::id); }
 
-  void Bootstrap() {
-    std::string bytes;
-    const auto first =
-        model::BootstrapCluster({1}, ServerAddress(1), "meta1:8089", settings_.level);
-    const Status captured = store_.Capture(first)->WriteTo([&](std::string_view chunk) {
-      bytes += chunk;
-      return Status();
-    });
-    std::string_view rest = bytes;
-    const auto source = [&]() -> Result<std::string_view> { return std::exchange(rest, {}); };
-    CHECK(captured && store_.RestoreSnapshot(LogIndex(1), Term(1), source));
-    consensus_ = std::make_shared<SingleNodeConsensus>(RaftId(1), store_);
-    store_.Attach(consensus_);
+  void SetLeader(Endpoint leader) {
+    leader_ = leader;
+    for (const auto& [number, server] : running_) server->replica().Follow(RaftId(leader), term_);
   }
 
-  Result<store::Executed> Execute(const model::Command& command) {
-    Result<store::Executed> result = Fail(ErrorCode::kNotLeader, "no server leads");
-    store_.ExecuteOwn(command, [&](const Result<store::Executed>& done) { result = done; });
-    consensus_->Run();
-    if (result && !result->outcome.ok()) return Fail(ErrorCode::kRejected, result->outcome.error);
-    return result;
+  consensus::Ordered Append(const std::string& payload) {
+    last_index_ = last_index_.Next();
+    const std::array<consensus::CommittedEntry, 1> batch{{{last_index_, term_, payload}}};
+    const auto command =
+        wire::DecodeCommand(wire::DecodeEntry(payload)->command, wire::Source::kLog);
+    world_.trace().Add("commit " + std::string(Name(*command)), {});
+    operator_.store().OnCommitted(batch);
+    for (const auto& [number, server] : running_) server->replica().store().OnCommitted(batch);
+    for (auto& [id, shard] : shards) {
+      const model::ShardView found = model::FindShard(*metadata(), id);
+      if (!found) continue;
+      shard.owners.clear();
+      for (const model::ShardOwner& owner : *found.owners)
+        shard.owners.push_back(&HostOf(owner.node_id));
+    }
+    return {last_index_, term_};
   }
 
-  Result<store::Executed> ExecuteOrDie(const model::Command& command) {
-    if (!world_.random().Chance(death_at_commit)) return Execute(command);
-    if (world_.random().Chance(0.5)) static_cast<void>(Execute(command));
-    world_.trace().Add("the leader dies at " + std::string(Name(command)), {});
-    EndServer(leader_);
-    Depose();
-    return Fail(ErrorCode::kClosed, "the server has died");
+  /// Commits a proposal of the leader after a short delay, unless its term ends first.
+  void Order(std::string payload, consensus::ProposeDone done) {
+    const Duration delay = Between(world_.random(), {}, milliseconds(50));
+    world_.queue().After(
+        delay, [this, term = term_, payload = std::move(payload), done = std::move(done)] {
+          if (term != term_ || !IsRunning(leader_))
+            return done(Fail(ErrorCode::kNotLeader, "the term has ended"));
+          if (!world_.random().Chance(death_at_commit)) return done(Append(payload));
+          if (world_.random().Chance(0.5)) Append(payload);
+          world_.trace().Add("the leader dies at a commit", {});
+          EndServer(leader_);
+          Depose();
+          done(Fail(ErrorCode::kClosed, "the server has died"));
+        });
   }
 
   void Every(Duration period, Task task) {
@@ -211,7 +226,8 @@ class SimCluster {
       if (!shard.takes_writes) continue;
       for (Host* owner : shard.owners) {
         const std::pair key(owner->id, id);
-        if (TakesWrites(*owner) &&
+        const bool fails = owner != &sender && std::exchange(owner->fails_next_write, false);
+        if (TakesWrites(*owner) && !fails &&
             !(sender.queues.contains(key) && sender.queues[key].points.any()) &&
             owner->disk.Write(id, Points().set(round_), world_.clock().WallNow())) {
           shard.acknowledged.set(round_);
@@ -232,6 +248,7 @@ class SimCluster {
     std::erase_if(sender.queues, [](const auto& each) { return each.second.points.none(); });
     for (auto& [key, queue] : sender.queues) {
       Host& target = HostOf(key.first);
+      if (TakesWrites(target) && world_.clock().Now() < target.takes_handoff_from) continue;
       const bool is_delivered = TakesWrites(target) && target.disk.Write(key.second, queue.points,
                                                                          world_.clock().WallNow());
       ++(is_delivered ? queue.counters.succeeded : queue.counters.failed);
@@ -256,9 +273,14 @@ class SimCluster {
   SimWorld& world_;
   const Settings settings_;
   SimHttp http_;
-  store::Store store_{{}, world_.clock(), world_.random()};
-  store::TermWatch terms_{store_, world_.clock()};
-  std::shared_ptr<SingleNodeConsensus> consensus_;
+  /// The scenario commits through it, without a delay.
+  Replica operator_{kOperator, world_.clock(), world_.random(),
+                    [this](const std::string& payload, const consensus::ProposeDone& done) {
+                      done(Append(payload));
+                    }};
+  LogIndex last_index_{1};
+  Term term_{1};
+  Instant elected_at_{};
   server::AnnouncementTable announcements_{"", seconds(30), world_.clock(),
                                            [] { return server::AnnouncementTable::Addresses(); }};
   std::list<Server> servers_;

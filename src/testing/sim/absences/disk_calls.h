@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The calls by which a server marks the modelled disks, and compares their copies.
+// The calls by which a server marks the modelled disks, and compares and moves their copies.
 //
 // Layer: testing/sim.
 #pragma once
@@ -47,32 +47,36 @@ inline server::DiskCalls CallsTo(std::deque<Host>& hosts) {
           }};
 }
 
-/// It has only what the verifier needs.
-class Comparisons final : public server::copies::ShardCopies {
+class Copies final : public server::copies::ShardCopies {
  public:
   using Outcome = server::copies::Outcome;
   using Pair = server::copies::Pair;
   using Progress = server::copies::Progress;
   using Shard = server::copies::ShardIdentity;
 
-  explicit Comparisons(std::deque<Host>& hosts) : hosts_(hosts) {}
+  Copies(std::deque<Host>& hosts, const Clock& clock) : hosts_(hosts), clock_(clock) {}
 
-  server::copies::MergeReport Merge(const Pair& pair, const server::copies::MergeOptions&,
+  server::copies::MergeReport Merge(const Pair& pair, const server::copies::MergeOptions& options,
                                     Progress&, std::stop_token stop) override {
-    Host& source = HostAt(hosts_, pair.source);
-    Host& destination = HostAt(hosts_, pair.destination);
-    const auto reaches = [&](const Host& host) {
-      return host.Reach(host.tcp(), seconds(5)) && !stop.stop_requested();
-    };
-    if (!reaches(source) || !reaches(destination)) return {Outcome::kRetry};
+    const auto source = Reach(pair.source, stop);
+    const auto destination = Reach(pair.destination, stop);
+    if (!source || !destination) return {Outcome::kRetry};
     const ShardId shard = pair.shard.id;
-    if (!source.disk.List().contains(shard)) return {Outcome::kSourceUnlisted};
-    for (Host* host : {&source, &destination}) {
-      if (host->disk.copies.contains(shard)) host->disk.copies.at(shard).Flush();
+    if (!(*source)->List().contains(shard)) return {Outcome::kSourceUnlisted};
+    for (Disk* disk : {*source, *destination}) {
+      if (disk->copies.contains(shard)) disk->copies.at(shard).Flush();
     }
-    const Points missing = source.disk.PointsOf(shard) & ~destination.disk.PointsOf(shard);
-    return {.outcome = reaches(source) ? Outcome::kDone : Outcome::kRetry,
-            .missing = missing.count()};
+    const Points read = (*source)->PointsOf(shard);
+    const Points missing = read & ~(*destination)->PointsOf(shard);
+    server::copies::MergeReport report{
+        .outcome = Outcome::kDone, .missing = missing.count(), .source_version = read.to_string()};
+    if (!Reach(pair.source, stop)) return {Outcome::kRetry};
+    if (options.mode == server::copies::Mode::kCompare || missing.none()) return report;
+    if (!Reach(pair.destination, stop)) return {Outcome::kRetry};
+    report.has_created = !(*destination)->copies.contains(shard);
+    if (!(*destination)->Write(shard, missing, clock_.WallNow())) return {Outcome::kRetry};
+    report.written = missing.count();
+    return report;
   }
   server::copies::IndexReport CheckIndex(const std::string&, const Shard&,
                                          server::copies::IndexMode, Progress&,
@@ -80,31 +84,56 @@ class Comparisons final : public server::copies::ShardCopies {
     return {Outcome::kDone};
   }
 
-  Result<bool> KnowsDatabase(const std::string&, const std::string&, std::stop_token) override {
-    return NotModelled();
+  /// The modelled nodes always have the newest metadata.
+  Result<bool> KnowsDatabase(const std::string& node, const std::string&,
+                             std::stop_token stop) override {
+    return Reach(node, stop).map([](Disk* /*disk*/) { return true; });
   }
-  server::copies::UploadReport Upload(const Pair&, const server::copies::UploadOptions&, Progress&,
-                                      std::stop_token) override {
-    return {Outcome::kRefused};
+  server::copies::UploadReport Upload(const Pair& pair, const server::copies::UploadOptions&,
+                                      Progress&, std::stop_token stop) override {
+    const auto source = Reach(pair.source, stop);
+    if (!source) return {Outcome::kRetry, "", 0, true};
+    const ShardId shard = pair.shard.id;
+    if (!(*source)->List().contains(shard)) return {Outcome::kSourceUnlisted, "", 0, true};
+    (*source)->copies.at(shard).Flush();
+    const Copy read = (*source)->copies.at(shard);
+    const auto destination = Reach(pair.destination, stop);
+    if (!destination) return {Outcome::kRetry, "", 0, true};
+    (*destination)->copies[shard] = {
+        .files = read.files, .modified = clock_.WallNow(), .first_flushed = clock_.WallNow()};
+    return {Outcome::kDone, "", read.file_bytes()};
   }
-  Result<bool> IsUnchanged(const std::string&, const Shard&, const std::string&,
-                           std::stop_token) override {
-    return NotModelled();
+  Result<bool> IsUnchanged(const std::string& node, const Shard& shard, const std::string& version,
+                           std::stop_token stop) override {
+    return Reach(node, stop).map([&](Disk* disk) {
+      return disk->PointsOf(shard.id).to_string() == version;
+    });
   }
-  Status BeginProbe(const std::string&, const Shard&, std::stop_token) override {
-    return NotModelled();
+  Status BeginProbe(const std::string& node, const Shard& shard, std::stop_token stop) override {
+    return Reach(node, stop).and_then([&](Disk* disk) -> Status {
+      if (disk->copies.try_emplace(shard.id).second) return {};
+      const bool is_open = disk->copies.at(shard.id).opened != Opening::kFails;
+      return Fail(is_open ? ErrorCode::kExists : ErrorCode::kInvalid, "the node has a copy");
+    });
   }
-  Status EndProbe(const std::string&, ShardId, const datanode::HeldShard*) override {
-    return NotModelled();
+  Status EndProbe(const std::string&, ShardId, const datanode::HeldShard* listed) override {
+    if (listed != nullptr && listed->size_bytes == 0) return {};
+    return Fail(ErrorCode::kRejected, "the node has no empty copy");
   }
-  Status Remove(const std::string&, ShardId, std::stop_token) override { return NotModelled(); }
+  Status Remove(const std::string& node, ShardId shard, std::stop_token stop) override {
+    return Reach(node, stop).map([&](Disk* disk) { disk->copies.erase(shard); });
+  }
 
  private:
-  static tl::unexpected<Error> NotModelled() {
-    return Fail(ErrorCode::kRejected, "this simulation runs no jobs");
+  [[nodiscard]] Result<Disk*> Reach(const std::string& address, const std::stop_token& stop) const {
+    Host& host = HostAt(hosts_, address);
+    const Status reached = host.Reach(host.tcp(), seconds(5));
+    if (stop.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
+    return reached.map([&] { return &host.disk; });
   }
 
   std::deque<Host>& hosts_;
+  const Clock& clock_;
 };
 
 }  // namespace almanac::testing::sim::absences

@@ -60,6 +60,8 @@ class Host {
   NodeId id{};  ///< 0 before add-data.
   Disk disk;
   std::map<std::pair<NodeId, ShardId>, Handoff> queues;
+  Instant takes_handoff_from{};  ///< The senders make no attempt before that.
+  bool fails_next_write = false;
   bool has_failed_reading = false;  ///< It did not answer the last request for its statistics.
 
   [[nodiscard]] const std::string& name() const { return config_.hostname; }

@@ -26,6 +26,33 @@ enum class Absence : std::uint8_t {
 inline constexpr std::array kAbsenceNames = {
     "restart", "gateway restart", "pause", "no network", "power cut", "empty disk", "reinstalled"};
 
+inline bool KeepsConnections(Absence absence) {
+  return absence == Absence::kPause || absence == Absence::kNoNetwork;
+}
+inline bool LosesPower(Absence absence) {
+  return absence == Absence::kPowerCut || absence == Absence::kReinstalled;
+}
+inline bool EndsGateway(Absence absence) {
+  return LosesPower(absence) || absence == Absence::kGatewayRestart;
+}
+inline bool EndsNode(Absence absence) {
+  return !KeepsConnections(absence) && absence != Absence::kGatewayRestart;
+}
+
+inline void Leave(Host& host, Absence absence) {
+  host.SetPaused(absence == Absence::kPause);
+  host.SetCut(LosesPower(absence) || absence == Absence::kNoNetwork);
+  if (EndsGateway(absence)) host.EndGateway();
+  if (EndsNode(absence)) host.EndNode();
+}
+/// Returns when the node answers.
+inline void Return(Host& host, Absence absence) {
+  host.SetPaused(false);
+  host.SetCut(false);
+  if (EndsGateway(absence)) host.StartGateway();
+  if (EndsNode(absence)) host.StartNode();
+}
+
 /// Each method returns when its fault is over.
 class Scenario {
  public:
@@ -55,27 +82,17 @@ class Scenario {
   void TakeAway(Host& host, Absence absence, Duration time) {
     using enum Absence;
     Note(kAbsenceNames.at(static_cast<std::size_t>(absence)), &host);
-    const bool loses_power = absence == kPowerCut || absence == kReinstalled;
-    const bool keeps_connections = absence == kPause || absence == kNoNetwork;
-    const bool ends_gateway = loses_power || absence == kGatewayRestart;
-    const bool ends_node = !keeps_connections && absence != kGatewayRestart;
     const bool is_silent =
-        keeps_connections && (time < kUnnoticedAbsence || host.has_spent_its_wait());
+        KeepsConnections(absence) && (time < kUnnoticedAbsence || host.has_spent_its_wait());
     client_.NoteFault(host, is_silent || (absence >= kEmptyDisk && !cluster_.IsMarked(host)));
-    host.SetPaused(absence == kPause);
-    host.SetCut(loses_power || absence == kNoNetwork);
-    if (ends_gateway) host.EndGateway();
-    if (ends_node) host.EndNode();
+    Leave(host, absence);
     if (absence >= kEmptyDisk) {
       if (server::RecordedEpoch(*cluster_.metadata(), host.id) == 0) client_.NoteUnmarkedLoss(host);
       host.disk = {};
     }
     if (absence == kReinstalled) host.Detach();
     Wait(time);
-    host.SetPaused(false);
-    host.SetCut(false);
-    if (ends_gateway) host.StartGateway();
-    if (ends_node) host.StartNode();
+    Return(host, absence);
     Note("return", &host);
     if (absence == kReinstalled) {
       Wait(seconds(10));

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// One process of a meta server, with its calls to the modelled hosts. It has the production census,
-// desk of verdicts, watch of returns, and verifier with its ledger.
+// One process of a meta server, with its calls to the modelled hosts. It has a store of its own,
+// and the production supervisor.
 //
 // Layer: testing/sim.
 #pragma once
@@ -17,11 +17,10 @@
 #include <boost/json.hpp>
 
 #include "base/numbers.h"
+#include "daemon/supervisor.h"
 #include "http/form.h"
-#include "server/fitness/standing.h"
-#include "server/gateways/verdict_desk.h"
-#include "server/shards/verify/verifier.h"
 #include "testing/sim/absences/disk_calls.h"
+#include "testing/sim/absences/replica.h"
 
 namespace almanac::testing::sim::absences {
 
@@ -34,75 +33,45 @@ struct Settings {
 /// What the servers have in common.
 struct ServerEnvironment {
   SimWorld& world;
-  store::Store& store;
-  store::TermWatch& terms;
   const server::AnnouncementTable& announcements;
   std::deque<Host>& hosts;
   Settings settings;
-  std::function<Result<store::Executed>(const model::Command&)> execute;
 };
 
-enum class Role : std::uint8_t { kOutdated, kFollower, kLeader };
-
-class Server final : public datanode::NodeCalls, public server::JobStore {
+class Server final : public datanode::NodeCalls {
  public:
-  Server(ServerEnvironment environment, std::function<Role()> role)
-      : env_(std::move(environment)),
+  Server(ServerEnvironment environment, RaftId self, Replica::Order order)
+      : env_(environment),
         clock_(env_.world.clock()),
-        role_(std::move(role)),
-        observer_(clock_, *this, [this] { return server::AddressesOfDataNodes(*cluster()); }),
-        census_(
-            {.store = env_.store,
-             .announcements = env_.announcements,
-             .nodes = observer_,
-             .ping = [this](const std::string& address) { return Ping(address); },
-             .clock = clock_,
-             .tally = server::fitness::UpdateTally,
-             .is_current = [this] { return role_() != Role::kOutdated; },
-             .term = [this] { return role_() == Role::kLeader ? env_.terms.current() : nullptr; },
-             .watches_activity = env_.settings.reads_statistics}),
-        desk_(env_.store, census_, clock_),
-        returns_(/*refills=*/false,
-                 {*this, census_, observer_, CallsTo(env_.hosts), clock_, env_.world.random()}),
-        comparisons_(env_.hosts),
-        verifier_(ConfigOf(env_.settings),
-                  {*this, comparisons_, comparisons_, clock_, [this] { return census_.report(); },
-                   [this] { census_.Hurry(); },
-                   [this](Instant since, bool is_urgent) {
-                     using enum server::Urgency;
-                     return census_.RefreshActivity(since, is_urgent ? kAtOnce : kSparing);
-                   }}) {}
+        replica_(self, clock_, env_.world.random(), std::move(order)),
+        observer_(
+            clock_, *this,
+            [this] { return server::AddressesOfDataNodes(*replica_.store().view()->cluster); }),
+        copies_(env_.hosts, clock_),
+        supervisor_(ConfigOf(env_.settings), /*step_down_time=*/{},
+                    {.store = replica_.store(),
+                     .announcements = env_.announcements,
+                     .clock = clock_,
+                     .random = env_.world.random(),
+                     .background = background_,
+                     .nodes = observer_,
+                     .copies = copies_,
+                     .paced_copies = copies_,
+                     .disks = CallsTo(env_.hosts),
+                     .ping = [this](const std::string& address) { return Ping(address); },
+                     // A modelled delete takes no time.
+                     .list_deletes =
+                         [](const std::string& /*address*/) {
+                           return std::vector<datanode::RunningDelete>();
+                         },
+                     .is_current = [this] { return replica_.leadership().leader != RaftId(); }}) {}
 
-  [[nodiscard]] std::shared_ptr<const model::Cluster> cluster() const override {
-    return env_.store.view()->cluster;
-  }
-  [[nodiscard]] std::optional<Term> leading_term() const override {
-    if (role_() != Role::kLeader) return std::nullopt;
-    return env_.store.consensus()->leadership().term;
-  }
-  Result<store::Executed> Execute(const model::Command& command) override {
-    SleepFor(clock_, Between(env_.world.random(), {}, milliseconds(50)));
-    if (!leading_term()) return Fail(ErrorCode::kNotLeader, "this server does not lead");
-    return env_.execute(command);
-  }
-
-  [[nodiscard]] server::Census& census() { return census_; }
-  void Tick() {
-    census_.Tick();
-    desk_.Tick();
-    returns_.Tick();
-    verifier_.Tick();
-  }
-  /// Its running calls still end, but it commits nothing more.
-  void Kill() {
-    role_ = [] { return Role::kOutdated; };
-    verifier_.Tick();
-  }
+  [[nodiscard]] Replica& replica() { return replica_; }
+  [[nodiscard]] server::Census& census() { return supervisor_.census(); }
+  void Tick() { supervisor_.Tick(); }
   void Stop() {
-    verifier_.Stop();
-    returns_.Stop();
-    desk_.Stop();
-    census_.Stop();
+    supervisor_.Stop();
+    background_.Stop();
   }
 
   /// Plays GET /read-verdict.
@@ -118,10 +87,10 @@ class Server final : public datanode::NodeCalls, public server::JobStore {
       return ParseUnsigned(form.Get(name).value_or(""));
     };
     const NodeId id = HostAt(std::string(form.Get("node").value_or(""))).id;
-    if (role_() != Role::kLeader || id == NodeId()) {
+    if (!replica_.leadership().is_serving || id == NodeId()) {
       return respond(Fail(ErrorCode::kUnavailable, "cannot judge the node"));
     }
-    desk_.Hold({id, number("start").value_or(0), number("known"), respond});
+    supervisor_.verdicts().Hold({id, number("start").value_or(0), number("known"), respond});
   }
 
   Result<datanode::HeldShards> List(const std::string& address, Duration patience,
@@ -168,6 +137,8 @@ class Server final : public datanode::NodeCalls, public server::JobStore {
 
   static server::ShardsConfig ConfigOf(const Settings& settings) {
     server::ShardsConfig config;
+    config.move_grace = seconds(10);
+    config.node_statistics = settings.reads_statistics ? "on" : "off";
     if (!settings.verifies) config.verify_interval = Duration::zero();
     return config;
   }
@@ -198,13 +169,11 @@ class Server final : public datanode::NodeCalls, public server::JobStore {
 
   const ServerEnvironment env_;
   const Clock& clock_;
-  std::function<Role()> role_;
+  Replica replica_;
   datanode::NodeObserver observer_;
-  server::Census census_;
-  server::VerdictDesk desk_;
-  server::ReturnWatch returns_;
-  Comparisons comparisons_;
-  server::Verifier verifier_;
+  Copies copies_;
+  WorkerPool background_{"worker", 1, 1};
+  apps::Supervisor supervisor_;
 };
 
 }  // namespace almanac::testing::sim::absences
