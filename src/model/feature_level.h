@@ -26,7 +26,7 @@ enum class FeatureLevel : std::uint32_t {
   kEvidence,       ///< Evidence that names its disks; records of the runs of continuous queries.
   kTurns,          ///< Expiry does not bar a node that runs the continuous queries at each turn.
   kDoubts,         ///< Records of what copies may lack; NoteProcess.
-  kCreates,        ///< A create without a policy leaves an existing database unchanged.
+  kCreates,        ///< A create without a policy changes no existing database; absences.
   kEnd,
 };
 

@@ -13,6 +13,7 @@
 #include "model/apply/apply_to.h"
 #include "model/conditions/doubts.h"
 #include "model/jobs/move_tasks.h"
+#include "model/lookups.h"
 
 namespace almanac::model {
 namespace {
@@ -30,6 +31,20 @@ ShardOwners OwnersOfLiveShard(const Draft& draft, ShardId shard) {
   const ShardPlace place = draft.shard_index.Find(draft.state.databases, shard);
   if (!place || !place.group->is_live()) return {};
   return std::ranges::find(place.group->shards, shard, &Shard::id)->owners;
+}
+
+void StoreAbsences(Draft& draft, const std::vector<Absence>& absences) {
+  if (absences.empty() || draft.internal.feature_level < Absence::kLevel) return;
+  Observations observations = ObservationsOf(draft.internal);
+  std::vector<Absence>& record = observations.absences;
+  for (const Absence& absence : absences) {
+    std::erase_if(record, [&](const Absence& each) { return each.node == absence.node; });
+    record.push_back(absence);
+  }
+  std::erase_if(
+      record, [&](const Absence& each) { return FindDataNode(draft.state, each.node) == nullptr; });
+  std::ranges::sort(record, {}, &Absence::node);
+  draft.internal.observations = std::make_shared<const Observations>(std::move(observations));
 }
 
 }  // namespace
@@ -55,6 +70,7 @@ Outcome ApplyTo(Draft& draft, const NoteCopies& command, const EntryContext& ent
       }
     }
   });
+  StoreAbsences(draft, command.absences);
   return ApplyTo(draft, command.shards, entry);
 }
 

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "model/conditions/absence.h"
 #include "model/conditions/disks.h"
 #include "model/conditions/observation_commands.h"
 
@@ -64,6 +65,8 @@ struct NoteCopies {
   std::vector<CopyChange> changes{};
   std::vector<NoteFiles> files{};
   NoteShards shards{};
+  /// Each replaces the record of its node. They are ignored below Absence::kLevel.
+  std::vector<Absence> absences{};
 };
 
 }  // namespace almanac::model

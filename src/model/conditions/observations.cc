@@ -49,6 +49,11 @@ const NotedCondition* Observations::Find(NodeId node, NodeCondition condition) c
   return found == conditions.end() ? nullptr : &*found;
 }
 
+Absence Observations::AbsenceOf(NodeId node) const {
+  const auto found = std::ranges::lower_bound(absences, node, {}, &Absence::node);
+  return found != absences.end() && found->node == node ? *found : Absence{node};
+}
+
 Digest StateDigest(const Observations& observations) {
   DigestBuilder builder;
   builder.Add(observations.leader.value()).Add(observations.verdicts.summary().Finish());
@@ -62,6 +67,16 @@ Digest StateDigest(const Observations& observations) {
         .Add(process.node.value())
         .Add(static_cast<std::uint64_t>(process.started))
         .Add(process.failed_runs);
+  }
+  for (const Absence& absence : observations.absences) {
+    builder.Add("absence").Add(absence.node.value());
+    for (const std::int64_t time : {absence.left_at, absence.returned_at, absence.started}) {
+      builder.Add(static_cast<std::uint64_t>(time));
+    }
+    for (const Debt& debt : absence.debts) {
+      builder.Add("debt").Add(debt.sender.value()).Add(debt.disks_as_of.value());
+      for (const ShardId shard : debt.shards) builder.Add(shard.value());
+    }
   }
   // Only where there are any, so that snapshots of earlier levels keep their digest.
   if (!observations.notes.empty()) builder.Add("notes").Add(observations.notes.summary().Finish());

@@ -63,7 +63,10 @@ struct Observations {
   PersistentMap<ShardId, ShardNote, ShardNoteTraits> notes{};
   std::vector<NotedProcess> processes{};  ///< At most one for each node.
   CopyStates copies{};                    ///< See doubts.h. From level kDoubts on.
+  std::vector<Absence> absences{};        ///< Sorted, and at most one for each node.
 
+  /// Without debts and times if none is recorded.
+  [[nodiscard]] Absence AbsenceOf(NodeId node) const;
   /// Null if the node is not in that condition.
   [[nodiscard]] const NotedCondition* Find(NodeId node, NodeCondition condition) const;
   [[nodiscard]] bool Has(NodeId node, NodeCondition condition) const {

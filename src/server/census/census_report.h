@@ -113,11 +113,10 @@ struct DataNodeReport {
   /// The incarnation that last responded to a ping; 0 if this server cannot notice a restart.
   datanode::Incarnation incarnation{};
   bool is_starting = false;  ///< It has restarted since `listing`.
-  /// On the leader: handoff that was queued for it at its return may not have arrived yet.
+  /// Handoff that was queued for it at its return may not have arrived yet.
   bool is_catching_up = false;
   bool awaits_queues = false;  ///< The other nodes' queues were not all read since its return.
-  /// On the leader: the shards whose newest points it lacks, because they wait in a queue or its
-  /// writes fail.
+  /// The shards whose newest points it may lack, because they wait in a queue or its writes fail.
   std::set<ShardId> behind{};
   /// The earlier expiry of its two ports. Only a leader that reads statistics sees the HTTP port.
   std::optional<WallTime> certificate_expiry{};
@@ -136,6 +135,10 @@ struct DataNodeReport {
   /// On the leader: its gateway runs, but asks for no verdict, so it also serves reads that lack
   /// points.
   bool is_gateway_silent = false;
+  /// When it returned according to the record of absences, which may be before this server started.
+  std::optional<Instant> owed_since{};
+  /// The TCP addresses of the nodes that may hold handoff for it, and cannot be read.
+  std::vector<std::string> silent_senders{};
 
   /// Whether the last attempt to list its shards has succeeded, and no later one is overdue.
   [[nodiscard]] bool is_listed() const {
@@ -257,6 +260,8 @@ struct CensusReport {
   std::shared_ptr<const CopyReview> review{};
   WallTime taken_at_wall{};
   Instant leads_since{};  ///< On a follower, the same as `taken_at`.
+  /// On the leader: the records of absences that differ from the committed ones, and are due.
+  std::vector<model::Absence> absences{};
 
   /// The owners' copies for which a running node lists a handoff queue that may hold points.
   [[nodiscard]] std::set<std::pair<ShardId, NodeId>> QueuedCopies() const;

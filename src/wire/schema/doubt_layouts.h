@@ -49,7 +49,7 @@ struct Layout<model::NoteCopies> {
   using T = model::NoteCopies;
   static constexpr auto kRows =
       std::tuple{Repeated(1, "changes", &T::changes), Repeated(2, "files", &T::files),
-                 Required(3, "shards", &T::shards)};
+                 Required(3, "shards", &T::shards), Repeated(4, "absences", &T::absences)};
 };
 
 }  // namespace almanac::wire

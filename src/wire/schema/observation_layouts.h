@@ -120,13 +120,30 @@ struct Layout<model::NotedCondition> {
                  Required(3, "since", &T::since)};
 };
 
+template <>
+struct Layout<model::Debt> {
+  using T = model::Debt;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "sender", &T::sender), Required(2, "disks_as_of", &T::disks_as_of),
+                 Repeated(3, "shards", &T::shards)};
+};
+
+template <>
+struct Layout<model::Absence> {
+  using T = model::Absence;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "left_at", &T::left_at),
+                 Required(3, "returned_at", &T::returned_at), Required(4, "started", &T::started),
+                 Repeated(5, "debts", &T::debts)};
+};
+
 /// In a snapshot, the verdicts and the notes are records of their own.
 template <>
 struct Layout<model::Observations> {
   using T = model::Observations;
   static constexpr auto kRows =
       std::tuple{Required(1, "leader", &T::leader), Repeated(2, "conditions", &T::conditions),
-                 Repeated(9, "processes", &T::processes)};
+                 Repeated(9, "processes", &T::processes), Repeated(10, "absences", &T::absences)};
 };
 
 }  // namespace almanac::wire
