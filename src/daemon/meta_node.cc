@@ -10,11 +10,13 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "base/numbers.h"
 #include "daemon/data_node_parts.h"
 #include "daemon/membership_parts.h"
 #include "daemon/read_parts.h"
 #include "daemon/tick_pace.h"
 #include "http/error_kind.h"
+#include "model/conditions/observations.h"
 #include "server/announcements/gossip.h"
 #include "server/api/api.h"
 #include "server/failover/data_node_requests.h"
@@ -267,7 +269,10 @@ server::MetricsSources MetaNode::Parts::MetricsFrom() {
 std::vector<NodeId> MetaNode::Parts::SilentDataNodes(const model::Cluster& cluster) const {
   std::vector<NodeId> silent;
   for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
-    if (announcements.IsGone(node.tcp_address)) silent.push_back(node.id);
+    const auto* down = model::ObservationsOf(cluster).Find(node.id, model::NodeCondition::kDown);
+    const Duration down_for(
+        down == nullptr ? 0 : ClampedSum(environment.clock.WallNow().unix_nanos, -down->since));
+    if (announcements.IsGone(node.tcp_address, down_for)) silent.push_back(node.id);
   }
   return silent;
 }

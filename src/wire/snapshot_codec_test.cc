@@ -136,6 +136,17 @@ TEST(SnapshotCodec, KeepsNotesOnShards) {
   EXPECT_EQ(*model::ObservationsOf(**DecodeSnapshot(Encode(cluster))).notes.Find(note.shard), note);
 }
 
+TEST(SnapshotCodec, KeepsTheRecordOfAbsences) {
+  const model::Absence absence{NodeId(1), 2, 3, -4, {{NodeId(5), LogIndex(6), {ShardId(7)}}}};
+  model::PrivateState state;
+  state.feature_level = model::Absence::kLevel;
+  state.observations =
+      std::make_shared<const model::Observations>(model::Observations{.absences = {absence}});
+  const model::Cluster cluster({}, state);
+  ExpectIdentity(cluster);
+  EXPECT_EQ(model::ObservationsOf(**DecodeSnapshot(Encode(cluster))).AbsenceOf(NodeId(1)), absence);
+}
+
 TEST(SnapshotCodec, KeepsTheRecordOfCopies) {
   const model::Doubt doubt{model::DoubtCause::kUnopened, LogIndex(5), 6, model::JobId(7), -8, 9};
   const model::CopyState copy{ShardId(1), NodeId(2), LogIndex(3), -4, {doubt}};

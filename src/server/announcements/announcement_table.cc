@@ -102,8 +102,9 @@ bool AnnouncementTable::IsSilent(std::string_view tcp_address) const {
   return SilenceOf(tcp_address) > expiration_;
 }
 
-bool AnnouncementTable::IsGone(std::string_view tcp_address) const {
-  return SilenceOf(tcp_address) > std::max<Duration>(kGoneAfter, expiration_);
+bool AnnouncementTable::IsGone(std::string_view tcp_address, Duration down_for) const {
+  const std::optional<Duration> silence = SilenceOf(tcp_address);
+  return silence && std::max(*silence, down_for) > std::max<Duration>(kGoneAfter, expiration_);
 }
 
 std::vector<Announcement> AnnouncementTable::All() const {

@@ -61,8 +61,9 @@ class AnnouncementTable {
   /// Whether nothing was heard of this node of the cluster for as long as announcements live, all
   /// of which it has been known here: who has just come had no time to speak yet.
   [[nodiscard]] bool IsSilent(std::string_view tcp_address) const;
-  /// The same for an hour: longer than a restart or an upgrade takes.
-  [[nodiscard]] bool IsGone(std::string_view tcp_address) const;
+  /// The same for an hour: longer than a restart or an upgrade takes. `down_for` is how long the
+  /// leaders have recorded the node as down, which can be longer than this server has been running.
+  [[nodiscard]] bool IsGone(std::string_view tcp_address, Duration down_for = {}) const;
   /// Forgets what is too old; from time to time.
   void Expire();
   /// Sees who has come to the cluster, who has gone, and who is heard; a few times in the life of

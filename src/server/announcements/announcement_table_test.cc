@@ -168,6 +168,15 @@ TEST_F(AnnouncementTableTest, WhoIsSilentForAnHourIsGone) {
   EXPECT_FALSE(table_.IsGone("a:8088"));
 }
 
+TEST_F(AnnouncementTableTest, ANodeThatHasLongBeenDownIsGoneForAServerThatHasJustStarted) {
+  registered_ = {"a:8088"};
+  table_.NoteNodes();
+  EXPECT_FALSE(table_.IsGone("a:8088", minutes(59)));
+  EXPECT_TRUE(table_.IsGone("a:8088", minutes(61)));
+  ASSERT_TRUE(table_.Hear(Of("a:8088", "x")));
+  EXPECT_FALSE(table_.IsGone("a:8088", minutes(61)));
+}
+
 TEST_F(AnnouncementTableTest, TheNewestComeFirst) {
   for (const char* name : {"a:1", "b:1", "c:1"}) {
     ASSERT_TRUE(table_.Hear(Of(name, "v")));

@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_census
-  SOURCES activity_watch.cc catch_up_watch.cc census.cc census_calls.cc census_report.cc disk_identity.cc inventory.cc job_history.cc
+  SOURCES absence_sightings.cc activity_watch.cc catch_up_watch.cc census.cc census_calls.cc census_report.cc disk_identity.cc inventory.cc job_history.cc
           copy_review.cc file_notes.cc shard_review.cc
           shard_notes.cc missed_writes.cc presence.cc queue_watch.cc unowned_copies.cc usage.cc write_watch.cc
   DEPS almanac_datanode almanac_server_announcements almanac_store)

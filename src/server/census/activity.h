@@ -82,7 +82,8 @@ struct NodeActivity {
   bool is_suspect = false;  ///< There may be a fault, so the census reads the statistics sooner.
   /// The points per second of each shard that took writes, over the same time as `workload.rates`.
   std::map<ShardId, double> shard_rates{};
-  /// The queues that have files, and whose first attempt is still due. They may hold points.
+  /// The queues that were opened with files, and may hold points although they are not `pending`:
+  /// their first attempt is still due, or they are being delivered.
   std::set<std::pair<NodeId, ShardId>> untried{};
 };
 

@@ -238,6 +238,7 @@ void Census::Tick() {
   const auto view = env_.store.view();
   const std::vector<model::Node>& nodes = view->cluster->public_state().data_nodes->nodes;
   NoteMembers(nodes);
+  if (IsCurrent()) last_current_at_ = env_.clock.Now();
   if (round_.is_running()) return;
   const auto last = report();
   if (nodes.empty() && last->nodes.empty() && last->shards->total == 0) return;
@@ -367,7 +368,7 @@ void Census::Publish() {
     }
   }
   if (term) watch_.Fill(&next);
-  if (term && env_.watches_activity) catch_up_.Fill(&next);
+  FindWhatIsOwed(&next, term.get());
   // If a node returns empty, only new listings of the others show which young shards have points.
   if (term && HasAnyLeft(*report(), next)) Hurry();
   ClassifyShards(&next, term != nullptr);
@@ -377,6 +378,26 @@ void Census::Publish() {
     report_ = published;
   }
   if (env_.on_round) env_.on_round(*published);
+}
+
+void Census::FindWhatIsOwed(CensusReport* draft, TermState* term) {
+  if (!env_.watches_activity) {
+    if (term != nullptr) draft->absences = WithoutDebts(*draft->cluster);
+    return;
+  }
+  sightings_.Update(*draft, term != nullptr);
+  if (term == nullptr) {
+    CatchUpWatch().Fill(draft, sightings_);
+    draft->absences.clear();
+    draft->missed_writes.clear();
+    return;
+  }
+  term->catch_up.Fill(draft, sightings_);
+  for (const DataNodeReport& node : draft->nodes) {
+    if (std::ranges::count(draft->absences, node.node.id, &model::Absence::node) == 0) {
+      sightings_.NoteRecorded(node.node.id);
+    }
+  }
 }
 
 void Census::ClassifyShards(CensusReport* draft, bool leads) {

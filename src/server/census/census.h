@@ -90,6 +90,8 @@ class Census {
   /// Whether the node has been away since the listing in `node`. It looks at the link now, so it
   /// also knows what no report has yet. Never blocks.
   [[nodiscard]] Certainty AbsenceSince(const DataNodeReport& node) const;
+  /// When this server last had a leader, and had caught up with it. Never blocks.
+  [[nodiscard]] Instant last_current_at() const { return last_current_at_; }
   /// Whether a data node has shown itself at the node's address. Any user can register any address.
   [[nodiscard]] bool IsKnown(const model::Node& node) const;
   /// After a power cut, a gateway can report a new start before any connection has broken.
@@ -168,6 +170,7 @@ class Census {
     /// Since then, the leader has expected a request of the node's gateway, and has got none.
     /// Guarded by mutex_.
     std::map<NodeId, Instant> gateway_silent_since;
+    CatchUpWatch catch_up;  ///< Guarded by publishing_.
   };
   /// A change of these starts a round at once: whether the server is current, the start of its
   /// term, the number of data nodes, and their last id.
@@ -182,6 +185,8 @@ class Census {
   /// kFirstWriteSpread and lists them once more, provided that the deadline allows it.
   void ListEverything(Duration patience, Deadline deadline);
   [[nodiscard]] ReportResult Outcome() const;
+  /// Sets what follows from the record of absences. `term` is null on a follower.
+  void FindWhatIsOwed(CensusReport* draft, TermState* term);
   /// Sets what follows from the listings and the metadata.
   void ClassifyShards(CensusReport* draft, bool leads);
   /// Whether a node has left or gone down since the last report.
@@ -226,6 +231,7 @@ class Census {
   std::atomic<bool> is_stopped_{false};
   std::stop_source stop_;
   std::atomic<bool> is_hurried_{false};
+  std::atomic<Instant> last_current_at_{Instant::min()};
   Circumstances circumstances_{};  ///< Of the last background round. Confined to Tick().
 
   Instant incarnation_check_due_ = Instant::min();  ///< Confined to Tick().
@@ -234,7 +240,7 @@ class Census {
   Digest contacts_digest_{};  ///< Of the metadata that `contacts_` were made from.
   /// Outlives a term for the hangs and missed writes that it has seen, but forgets its readings.
   ActivityWatch watch_{env_.watches_activity};
-  CatchUpWatch catch_up_;
+  AbsenceSightings sightings_;
   /// Outlives a term, because a finding that was not committed is still a reason for suspicion.
   std::shared_ptr<const CopyReview> review_;
   std::atomic<Duration> tally_took_{};

@@ -26,6 +26,11 @@ bool HasSkippedFirstAttempt(const NodeActivity& sender, const datanode::Deliveri
   return sender.asked_at - since >= kNextAttemptWithin;
 }
 
+bool IsReadToItsEnd(const datanode::Deliveries& queue) {
+  return queue.bytes_read == queue.bytes_written ||
+         queue.bytes_read + kQueueFrameBytes * (queue.succeeded + 1) == queue.disk_bytes;
+}
+
 }  // namespace
 
 bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, Instant now) {
@@ -40,10 +45,7 @@ bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, Instant now) 
   // The bytes of a dropped write count as written.
   const bool is_holding = (listed.bytes_written > listed.bytes_read && listed.dropped == 0) ||
                           (!delivered_at && listed.failed > 0);
-  const bool is_read_to_its_end =
-      listed.bytes_read == listed.bytes_written ||
-      listed.bytes_read + kQueueFrameBytes * (listed.succeeded + 1) == listed.disk_bytes;
-  const bool is_drained = (listed.bytes_read > 0 && is_read_to_its_end) ||
+  const bool is_drained = (listed.bytes_read > 0 && IsReadToItsEnd(listed)) ||
                           now - delivered_at.value_or(now) >= kNextAttemptWithin;
   if (is_holding) {
     pending_since = pending_since.value_or(now);
@@ -81,6 +83,11 @@ std::vector<std::pair<NodeId, ShardId>> QueueWatch::Observe(const CensusReport& 
     if (listed.succeeded + listed.failed == 0 && listed.disk_bytes > kQueueFrameBytes &&
         now - std::max(*queue.first_seen, target->presence.returned_at.value_or(Instant::min())) <
             kNextAttemptWithin) {
+      activity->untried.insert(key);
+    }
+    // A queue that was opened with points shows no backlog in its counters while it delivers them.
+    if (listed.bytes_read > listed.bytes_written && !IsReadToItsEnd(listed) && queue.delivered_at &&
+        now - *queue.delivered_at < kNextAttemptWithin) {
       activity->untried.insert(key);
     }
     // The node may have delivered the queue just before its restart, and then never tries it again.

@@ -111,6 +111,14 @@ Conditions Judge::MarksOf(NodeId id) const {
   return is;
 }
 
+const model::Absence& Judge::UnreviewedAbsence(NodeId id) const {
+  static const model::Absence none;
+  if (census().review || &cluster() == census().cluster.get()) return none;
+  const std::vector<model::Absence>& absences = model::ObservationsOf(cluster()).absences;
+  const auto found = std::ranges::find(absences, id, &model::Absence::node);
+  return found == absences.end() ? none : *found;
+}
+
 Conditions Judge::DeriveNodeConditions(const DataNodeReport& node) const {
   const Instant instant = census().taken_at;
   Conditions is = MarksOf(node.node.id);
@@ -125,6 +133,7 @@ Conditions Judge::DeriveNodeConditions(const DataNodeReport& node) const {
   if (node.is_hung) return is.With({kHung});
   is.Set(kStarting, node.is_starting || node.node.id == evidence_.restarted);
   if (node.is_catching_up) is.Set(IsHeldForCatchUp(node, instant) ? kCatchingUp : kOverdue);
+  if (IsHeldForCatchUp(UnreviewedAbsence(node.node.id), now())) is.Set(kCatchingUp);
   if (const WriteFault* fault = node.write_fault()) {
     // kTimeout and the causes after it are failures to reach another owner.
     is.Set(fault->cause < WriteFailure::kTimeout ? kWritesFailing : kWritesBlocked);
@@ -176,6 +185,7 @@ Conditions Judge::OfNode(NodeId id) const {
   const DataNodeReport* node = census().Find(id);
   Conditions is = node == nullptr ? MarksOf(id).With({kUnlisted})
                                   : nodes_[static_cast<std::size_t>(node - census().nodes.data())];
+  if (node == nullptr) is.Set(kCatchingUp, IsHeldForCatchUp(UnreviewedAbsence(id), now()));
   is.Set(kRefilling, CountShardsToRefill(id) > 0);
   is.Set(kDamaged, census().shards && census().shards->damaged.contains(id));
   is.Set(kLagging, Joining().contains(id));
@@ -282,8 +292,10 @@ void Judge::AddComparisons(const model::Shard& shard, JudgedShard* judged) const
 
 void Judge::AddQueues(JudgedShard* judged) const {
   for (JudgedCopy& copy : judged->copies) {
-    copy.conditions.Set(kBehind,
-                        copy.node->awaits_queues || copy.node->behind.contains(judged->id));
+    copy.conditions.Set(
+        kBehind,
+        copy.node->awaits_queues || copy.node->behind.contains(judged->id) ||
+            (!copy.conditions.Has(kDown) && IsOwed(UnreviewedAbsence(copy.id()), judged->id)));
     copy.conditions.Set(kQueued, queued_.contains({copy.id(), judged->id}));
   }
 }

@@ -91,6 +91,9 @@ class Judge {
   /// Returns the node's conditions that are marks in the replicated state: kMaintenance, kDraining
   /// and kFull.
   [[nodiscard]] Conditions MarksOf(NodeId id) const;
+  /// Just after an election, the report is still a follower's, and may be older than the record.
+  /// Returns the node's record in that case, and otherwise one without debts.
+  [[nodiscard]] const model::Absence& UnreviewedAbsence(NodeId id) const;
   [[nodiscard]] Conditions DeriveNodeConditions(const DataNodeReport& node) const;
   void AddListings(const model::Shard& shard, JudgedShard* judged) const;
   void AddDisks(JudgedShard* judged) const;

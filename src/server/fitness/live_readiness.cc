@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "model/conditions/observations.h"
+
 namespace almanac::server::fitness {
 
 bool CountsAsStarting(const Census& census, const Evidence& evidence, NodeId id) {
@@ -27,6 +29,27 @@ bool CountsAsStarting(const Census& census, const Evidence& evidence, NodeId id)
 Readiness ReadinessNow(const Census& census, Evidence evidence, NodeId asked) {
   if (CountsAsStarting(census, evidence, asked)) evidence.restarted = asked;
   return ReadinessOf(Judge(evidence), asked);
+}
+
+Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence, NodeId asked,
+                                 Instant now) {
+  if (census.last_current_at() < now - kRefusalWithoutLeaderMax || !census.watches_activity()) {
+    return {};
+  }
+  const Judge judge(evidence);
+  const model::Observations& noted = model::ObservationsOf(evidence.cluster);
+  const auto is_owed = [&](NodeId id) {
+    return IsHeldForCatchUp(noted.AbsenceOf(id), evidence.now) ||
+           judge.OfNode(id).Has(Condition::kCatchingUp);
+  };
+  const auto can_take_clients = [&](const DataNodeReport& other) {
+    const NodeId id = other.node.id;
+    return other.last_contact && !is_owed(id) && IsFit(judge.OfNode(id), Purpose::kClients) &&
+           census.AbsenceSince(other) < Certainty::kSuspected;
+  };
+  if (!is_owed(asked) || std::ranges::none_of(evidence.census.nodes, can_take_clients)) return {};
+  const bool is_down = judge.OfNode(asked).Has(Condition::kDown);
+  return {Readiness::Kind::kBarred, is_down ? Condition::kDown : Condition::kCatchingUp};
 }
 
 }  // namespace almanac::server::fitness

@@ -17,4 +17,12 @@ namespace almanac::server::fitness {
 /// The leader's answer to GET /data-ready.
 [[nodiscard]] Readiness ReadinessNow(const Census& census, Evidence evidence, NodeId asked);
 
+/// How long after its last contact with a leader a server still refuses a node.
+inline constexpr std::chrono::seconds kRefusalWithoutLeaderMax{10};
+
+/// The answer of a server that has got none from a leader. It refuses only a node that is owed
+/// handoff, and only while it reaches another node that is not barred.
+[[nodiscard]] Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence,
+                                               NodeId asked, Instant now);
+
 }  // namespace almanac::server::fitness

@@ -134,7 +134,8 @@ bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
   const bool has_same_review = a.review && b.review ? a.review->changes == b.review->changes &&
                                                           a.review->files == b.review->files
                                                     : a.review == b.review;
-  return has_same_review && a.cluster->public_digest() == b.cluster->public_digest() &&
+  return has_same_review && a.absences == b.absences &&
+         a.cluster->public_digest() == b.cluster->public_digest() &&
          a.cluster->private_state().observations == b.cluster->private_state().observations &&
          a.cluster->private_state().disks == b.cluster->private_state().disks &&
          std::ranges::equal(a.nodes, b.nodes, is_same);

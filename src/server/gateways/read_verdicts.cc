@@ -48,25 +48,16 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
   return verdicts;
 }
 
-bool MayHaveUnseenHandoff(const CensusReport& report, const DataNodeReport& node) {
-  return node.presence.returned_at > report.taken_at - kCatchUpMax &&
-         std::ranges::any_of(report.nodes, [&](const DataNodeReport& sender) {
-           const bool has_failed =
-               sender.is_hung || (!sender.activity_problem.empty() && !sender.hides_statistics);
-           return has_failed && sender.state != DataNodeState::kDown &&
-                  sender.node.id != node.node.id &&
-                  (!sender.activity || sender.activity->asked_at < node.presence.returned_at);
-         });
-}
-
-bool IsCatchUpUnknown(const CensusReport& report, const DataNodeReport& node) {
-  const bool has_just_returned = node.presence.returned_at > report.taken_at - kCatchUpMax &&
-                                 node.presence.returned_at < report.leads_since;
-  return has_just_returned && node.state != DataNodeState::kDown &&
-         std::ranges::any_of(report.nodes, [&](const DataNodeReport& sender) {
-           return sender.state == DataNodeState::kUp && sender.activity_problem.empty() &&
-                  !sender.activity;
-         });
+bool IsCatchUpUnknown(const CensusReport& report) {
+  const auto is_unread = [](const DataNodeReport& sender) {
+    return sender.state == DataNodeState::kUp && sender.activity_problem.empty() &&
+           !sender.activity;
+  };
+  const auto has_returned = [&](const DataNodeReport& node) {
+    return HasUnrecordableReturn(report, node);
+  };
+  return std::ranges::any_of(report.nodes, has_returned) &&
+         std::ranges::any_of(report.nodes, is_unread);
 }
 
 }  // namespace almanac::server

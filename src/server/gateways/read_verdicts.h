@@ -30,10 +30,8 @@ struct ReadVerdict {
     const fitness::Judge& judge, const std::set<NodeId>& restarted,
     const std::set<NodeId>& unchecked, const std::map<NodeId, ReadVerdict>& previous);
 
-/// Whether the node has returned lately, and a running node has failed to show its queues since.
-[[nodiscard]] bool MayHaveUnseenHandoff(const CensusReport& report, const DataNodeReport& node);
-
-/// Whether a new leader has yet to learn if the node is still catching up.
-[[nodiscard]] bool IsCatchUpUnknown(const CensusReport& report, const DataNodeReport& node);
+/// Whether a new leader has yet to learn which nodes are still catching up. That can only happen
+/// below the feature level that records it.
+[[nodiscard]] bool IsCatchUpUnknown(const CensusReport& report);
 
 }  // namespace almanac::server

@@ -54,7 +54,6 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report) {
     const Certainty absence = census_.AbsenceSince(node);
     const fitness::Conditions conditions = judge.OfNode(id);
     if (!IsFit(conditions, fitness::Purpose::kRead)) unfit.insert(id);
-    if (MayHaveUnseenHandoff(report, node)) unchecked.insert(id);
     if (absence == Certainty::kRuledOut) continue;
     unfit.insert(id);
     (absence == Certainty::kUnknown ? unchecked : restarted).insert(id);
@@ -70,9 +69,9 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report) {
 }
 
 bool VerdictDesk::CanJudge(const CensusReport& report, NodeId id) const {
-  const DataNodeReport* node = report.Find(id);
-  if (node == nullptr || !report.is_current) return false;
-  return verdicts_.contains(id) || !census_.watches_activity() || !IsCatchUpUnknown(report, *node);
+  // All gateways get their new verdicts together. Otherwise two owners could both refuse a shard.
+  return report.Find(id) != nullptr && report.is_current &&
+         !(census_.watches_activity() && IsCatchUpUnknown(report));
 }
 
 void VerdictDesk::Answer() {

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include <set>
+#include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "model/conditions/disks.h"
 #include "model/conditions/observations.h"
@@ -147,17 +148,24 @@ void AddReturn(const DataNodeReport& node, fitness::Conditions is, NodeReasonLis
   }
   if (!is.HasAny({kStarting, kCatchingUp, kOverdue})) return;
   if (is.Has(kMaintenance) && !is.Has(kOverdue)) return;
-  const std::string lack = is.Has(kStarting) || node.awaits_queues
-                               ? "the leader has not yet checked what it has missed"
-                               : "hinted handoff for " + FormatCount(node.behind.size(), "shard") +
-                                     " has not arrived yet";
-  out->Add(
-      node.node.id,
-      {.code = "data-node-catching-up",
-       .text = DataNodeName(node) + " has restarted or returned, and " + lack +
-               (is.Has(kOverdue) ? "; it gets clients again nevertheless" : ""),
-       .advice = "wait before you stop another data node; if this lasts, check the log and the "
-                 "disk of this node, and start the nodes that are down"});
+  std::string lack =
+      "hinted handoff for " + FormatCount(node.behind.size(), "shard") + " has not arrived yet";
+  std::string advice = "check the log and the disk of this node, and start the nodes that are down";
+  if (is.Has(kStarting) || node.awaits_queues || node.behind.empty()) {
+    lack = "the leader has not yet checked what it has missed";
+  } else if (!node.silent_senders.empty()) {
+    lack = "hinted handoff for " + FormatCount(node.behind.size(), "shard") +
+           " may still wait on " + FormatList(node.silent_senders) +
+           ", whose queues cannot be read";
+    advice =
+        "bring that sender back or remove it, or run `influxd-ctl entropy repair` for the "
+        "shards that `show-shards -m` lists";
+  }
+  out->Add(node.node.id,
+           {.code = "data-node-catching-up",
+            .text = DataNodeName(node) + " has restarted or returned, and " + lack +
+                    (is.Has(kOverdue) ? "; it gets clients again nevertheless" : ""),
+            .advice = "wait before you stop another data node; if this lasts, " + advice});
 }
 
 /// Reports a node that has lost its write-ahead logs, until its copies are compared or repaired.

@@ -313,7 +313,15 @@ void Read(Line& l, NoteFiles& c) {
 }
 /// Changes one copy. in=INDEX is the entry that opened the doubt to close. With epoch=, the line
 /// describes a NoteFiles too.
+/// With absent=NODE, it instead records an absence, with a debt for each sender=NODE.
 void Read(Line& l, NoteCopies& c) {
+  if (const auto node = l.MaybeNumber("absent")) {
+    Absence& absence = c.absences.emplace_back(Absence{NodeId(*node), l.Time("left")});
+    for (const std::string& id : l.Texts("sender")) {
+      absence.debts.push_back({NodeId(ParseNumber(id))});
+    }
+    return;
+  }
   CopyChange change{ShardId(l.Number("shard")), NodeId(l.Number("node")),
                     LogIndex(l.NumberOr("reset", 0))};
   if (const auto held = l.MaybeNumber("held")) change.held_at = static_cast<std::int64_t>(*held);

@@ -279,6 +279,11 @@ void DumpShardJobs(const Cluster& cluster, std::vector<std::string>& lines) {
     }
     lines.push_back(line);
   });
+  for (const Absence& absence : ObservationsOf(cluster).absences) {
+    std::string line = "absence" + Shown("node", absence.node.value());
+    for (const Debt& debt : absence.debts) line += Shown("sender", debt.sender.value());
+    lines.push_back(line);
+  }
   ObservationsOf(cluster).verdicts.ForEach([&](ShardId shard, const ShardVerdict& verdict) {
     std::string line = "verdict" + Shown("shard", shard.value()) + Shown("of", verdict.listings);
     for (const auto& copy : verdict.incomplete) line += Shown("incomplete", copy.node.value());

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // GET /data-ready: whether a data node should get clients. A node is reported as not ready only if
-// the leader has decided so.
+// the leader has decided so, or has recorded that the node is owed handoff.
 #include <string>
 
 #include <boost/json.hpp>
@@ -22,7 +22,7 @@ constexpr std::size_t kReadinessNameBytesMax = 300;
 constexpr int kGetsNoClientsStatus = 409;
 
 /// For the data node with this TCP address, HTTP address or id.
-fitness::Readiness LeadersReadiness(const ApiContext& context, const std::string& name) {
+fitness::Readiness OwnReadiness(const ApiContext& context, const std::string& name, bool leads) {
   // Read the report before the metadata. Then, if the report no longer shows a displaced copy, the
   // metadata already has its refill.
   const auto report = context.data.census.report();
@@ -34,8 +34,9 @@ fitness::Readiness LeadersReadiness(const ApiContext& context, const std::string
       asked = node.id;
     }
   }
-  return fitness::ReadinessNow(context.data.census, {*report, *cluster, context.clock.WallNow()},
-                               asked);
+  const fitness::Evidence evidence{*report, *cluster, context.clock.WallNow()};
+  return leads ? ReadinessNow(context.data.census, evidence, asked)
+               : ReadinessWithoutLeader(context.data.census, evidence, asked, context.clock.Now());
 }
 
 void ReplyReadiness(const CallPtr& call, fitness::Readiness readiness) {
@@ -54,18 +55,24 @@ void DataReady(const CallPtr& call) {
                       "node must be the TCP address, the HTTP address or the id of a data node");
   }
   const ApiContext& context = call->context();
-  if (context.member.leadership().is_serving) {
-    return ReplyReadiness(call, LeadersReadiness(context, node));
-  }
+  const auto reply_alone = [call, node] {
+    const ApiContext& own = call->context();
+    ReplyReadiness(call, OwnReadiness(own, node, own.member.leadership().is_serving));
+  };
   const std::string leader = context.member.LeaderAddress().http;
-  if (leader.empty() || call->Parameter("relayed") == "true") return ReplyReadiness(call, {});
+  if (context.member.leadership().is_serving || leader.empty() ||
+      call->Parameter("relayed") == "true") {
+    return reply_alone();
+  }
   // Ask the leader on the caller's behalf, because a load balancer follows no redirect.
   const Deadline deadline = context.clock.Now() + kLeaderReadinessPatience;
-  const bool is_submitted = context.workers.questions.Submit([call, node, leader, deadline] {
+  const bool is_submitted = context.workers.questions.Submit([=] {
     const auto reason = call->context().membership.peers.DataNodeReadiness(leader, node, deadline);
-    ReplyReadiness(call, fitness::ParseReadiness(reason.value_or("")));
+    const fitness::Readiness answer = fitness::ParseReadiness(reason.value_or(""));
+    if (answer.kind == fitness::Readiness::Kind::kUndecided) return reply_alone();
+    ReplyReadiness(call, answer);
   });
-  if (!is_submitted) ReplyReadiness(call, {});
+  if (!is_submitted) reply_alone();
 }
 
 }  // namespace almanac::server::routes

@@ -117,7 +117,8 @@ void AppendToEntries(std::vector<Item> items, ListOf list_of,
 /// The record of files proves the doubts, and those prove a loss. So no part is committed before
 /// what it has proved.
 std::vector<model::Command> CommandsOfLedger(const model::Cluster& cluster,
-                                             const CopyReview& review, model::NoteShards shards) {
+                                             const CopyReview& review, model::NoteShards shards,
+                                             std::vector<model::Absence> absences) {
   const bool has_record = cluster.feature_level() >= model::NoteCopies::kLevel;
   std::vector<model::NoteCopies> entries;
   AppendToEntries(
@@ -138,6 +139,9 @@ std::vector<model::Command> CommandsOfLedger(const model::Cluster& cluster,
   std::vector<model::Command> commands;
   commands.reserve(entries.size() + changed_files.size());
   if (has_record) {
+    // A debt ends only with the doubt that it has become, and a new start time would hide a
+    // restart whose absence is not recorded.
+    AppendToEntries(std::move(absences), [](auto& entry) { return &entry.absences; }, entries);
     AppendToEntries(std::move(changed_files), [](auto& entry) { return &entry.files; }, entries);
     for (model::NoteCopies& entry : entries) commands.emplace_back(std::move(entry));
   } else {
@@ -187,8 +191,14 @@ std::vector<model::Command> LedgerCommands(const model::Cluster& cluster,
     if (!shard || !shard.is_live) shards.forgotten.push_back(id);
   });
   const CopyReview none;
-  std::vector<model::Command> commands =
-      CommandsOfLedger(cluster, report.review ? *report.review : none, std::move(shards));
+  std::vector<model::Absence> absences = report.absences;
+  std::erase_if(absences, [&](const model::Absence& absence) {
+    const model::Absence stored = model::ObservationsOf(cluster).AbsenceOf(absence.node);
+    return stored == absence ||
+           model::FindDataNode(cluster.public_state(), absence.node) == nullptr;
+  });
+  std::vector<model::Command> commands = CommandsOfLedger(
+      cluster, report.review ? *report.review : none, std::move(shards), std::move(absences));
   if (!disks.outdated.empty()) commands.emplace(commands.begin(), std::move(disks));
   return commands;
 }
