@@ -42,7 +42,8 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
                          [this] { return census_.report(); }, [this] { census_.Hurry(); },
                          [this](Instant not_before, bool is_urgent) {
                            using enum server::Urgency;
-                           return census_.RefreshActivity(not_before, is_urgent ? kAtOnce : kSparing);
+                           return census_.RefreshActivity(not_before,
+                                                          is_urgent ? kAtOnce : kSparing);
                          },
                          [this](Instant since) { return deletes_.FindDeleting(since); }}),
       losses_(config.auto_refill, {job_store_, census_, effects.nodes, effects.disks, effects.clock,

@@ -61,6 +61,7 @@ class ShardWorld::Leader final : public server::JobStore {
 
   server::JobDriver& driver() { return driver_; }
   server::Verifier& verifier() { return verifier_; }
+  [[nodiscard]] Instant elected_at() const { return term_->began_at(); }
   void Stop() {
     term_->End();
     verifier_.Stop();
@@ -264,6 +265,7 @@ std::shared_ptr<const server::CensusReport> ShardWorld::TakeCensus() {
 
 std::shared_ptr<const server::CensusReport> ShardWorld::RefreshActivity(Instant not_before) {
   server::CensusReport report{cluster_, {}, nullptr};
+  report.leads_since = leaders_.back()->elected_at();
   for (const model::Node& registered : cluster_->public_state().data_nodes->nodes) {
     const SimDataNode& data_node = node(registered.id);
     const server::DataNodeReport* before = census_ ? census_->Find(registered.id) : nullptr;

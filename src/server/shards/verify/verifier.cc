@@ -18,6 +18,8 @@ namespace {
 constexpr std::chrono::seconds kBetweenRounds{1};
 /// The pause after updating the notes is this multiple of the time taken: about 5 % of a core.
 constexpr int kNotesShare = 20;
+/// What a leader has not committed when it dies, its successor has to find again.
+constexpr std::chrono::milliseconds kBetweenNotesMin{200};
 
 /// Counts the shards that have a finding, and whose listings have not changed since.
 std::size_t CountUnchangedFindings(const CensusReport& report) {
@@ -39,7 +41,7 @@ Verifier::Verifier(ShardsConfig config, VerifierEnvironment environment)
       tick_(is_enabled() ? CheckSchedule(config_.verify_interval).tick()
                          : std::chrono::seconds(10)),
       speed_(config_.verify_rate),
-      pool_("verify", 3, 3) {}
+      pool_("verify", 4, 4) {}
 
 void Verifier::Tick() {
   const auto cluster = env_.store.cluster();
@@ -51,11 +53,20 @@ void Verifier::Tick() {
   if (now >= heal_deadline_) heal_stop_.request_stop();
   if (stop_.stop_requested()) return;
   term_ = term ? term->Keep<TermState>(*term, config_, now + tick_) : nullptr;
-  if (!term_ || round_.is_running()) return;
-  const bool compares = now >= term_->next_round;
-  if (!compares && !round_.IsDue()) return;
-  if (compares) term_->next_round = now + tick_;
-  round_.Start([this, state = term_, compares] { return Round(*state, compares); });
+  if (!term_) return;
+  if (now >= term_->next_round && !round_.is_running()) {
+    term_->next_round = now + tick_;
+    round_.Start([this, state = term_] {
+      Round(*state);
+      return Duration::zero();
+    });
+  }
+  // Update the notes after every new listing: a shard lost before it is noted goes unnoticed.
+  if (!notes_.IsDue()) return;
+  notes_.Start([this, state = term_] {
+    return std::clamp<Duration>(UpdateNotes(*state, /*needs_new_tally=*/true) * kNotesShare,
+                                kBetweenNotesMin, std::max<Duration>(tick_, kBetweenRounds));
+  });
 }
 
 void Verifier::Stop() {
@@ -72,19 +83,9 @@ std::optional<VerificationBacklog> Verifier::backlog() const {
   return term_ ? term_->backlog : std::nullopt;
 }
 
-Duration Verifier::Round(TermState& term, bool compares) {
-  const Instant began = env_.clock.Now();
-  // Update the notes after every new listing: a shard lost before it is noted goes unnoticed.
-  if (compares || env_.report()->shards != term.noted_tally) UpdateNotes(term);
-  const Instant now = env_.clock.Now();
+void Verifier::Round(TermState& term) {
   // A comparison closes only the doubts that were committed before it was planned.
-  if (compares) CompareRound(term);
-  const Duration pause = std::clamp<Duration>((now - began) * kNotesShare, kBetweenRounds,
-                                              std::max<Duration>(tick_, kBetweenRounds));
-  return now + pause - env_.clock.Now();
-}
-
-void Verifier::CompareRound(TermState& term) {
+  UpdateNotes(term, /*needs_new_tally=*/false);
   std::vector<Finished> finished;
   {
     const std::lock_guard lock(mutex_);

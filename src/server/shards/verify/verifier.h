@@ -26,6 +26,7 @@
 #include "base/clock.h"
 #include "base/os/periodic_task.h"
 #include "base/os/thread.h"
+#include "base/os/waiting.h"
 #include "config/config.h"
 #include "server/placement/layout.h"
 #include "server/shards/job_store.h"
@@ -88,13 +89,19 @@ class Verifier {
   /// What the verifier keeps for one term.
   struct TermState : std::enable_shared_from_this<TermState> {
     TermState(const store::LeaderTerm& term, const ShardsConfig& config, Instant first_round)
-        : stop(term.stop()), schedule(config.verify_interval), next_round(first_round) {}
+        : leads_since(term.began_at()),
+          stop(term.stop()),
+          schedule(config.verify_interval),
+          next_round(first_round) {}
 
+    const Instant leads_since;
     const std::stop_token stop;
+
+    WaitableMutex noting;                           ///< Guards the next one.
+    std::shared_ptr<const ShardTally> noted_tally;  ///< The tally that the notes already reflect.
 
     // Confined to Round(), of which one runs at a time.
     CheckSchedule schedule;
-    std::shared_ptr<const ShardTally> noted_tally;  ///< The tally that the notes already reflect.
     Instant refreshed_at = Instant::min();
     std::set<model::JobId> examined;  ///< Jobs that ShardsWithUnrecordedFaults() has already read.
 
@@ -109,11 +116,10 @@ class Verifier {
 
   static constexpr std::size_t kVerdictsPerEntry = 2000;
 
-  /// Returns the pause before the next update of the notes.
-  [[nodiscard]] Duration Round(TermState& term, bool compares);
-  /// These run inside Round(), except that MarkFlaws() also calls Commit().
-  void CompareRound(TermState& term);
-  void UpdateNotes(TermState& term);
+  /// Returns the time that it has computed, without the wait for the log.
+  Duration UpdateNotes(TermState& term, bool needs_new_tally);
+  void Round(TermState& term);
+  /// These run inside Round(), except that MarkFlaws() and UpdateNotes() also call Commit().
   [[nodiscard]] std::shared_ptr<const CensusReport> RefreshStatistics(TermState& term,
                                                                       Instant not_before,
                                                                       bool is_urgent);
@@ -154,6 +160,7 @@ class Verifier {
 
   WorkerPool pool_;
   PeriodicTask round_{pool_, env_.clock};
+  PeriodicTask notes_{pool_, env_.clock};  ///< Apart, because a round can wait for statistics.
 };
 
 }  // namespace almanac::server

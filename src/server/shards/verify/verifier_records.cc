@@ -193,15 +193,22 @@ void Verifier::ForgetVerdicts(TermState& term, const CensusReport& report) {
   if (!command.forgotten.empty()) commit();
 }
 
-void Verifier::UpdateNotes(TermState& term) {
+Duration Verifier::UpdateNotes(TermState& term, bool needs_new_tally) {
+  const std::lock_guard turn(term.noting);
+  const Instant began = env_.clock.Now();
   const auto report = env_.report();
+  if (needs_new_tally && report->shards == term.noted_tally) return {};
+  // The findings of an earlier term could overwrite what another leader has recorded since.
+  if (report->leads_since != term.leads_since) return {};
   const auto cluster = env_.store.cluster();
-  if (cluster->feature_level() < model::NoteShards::kLevel) return;
+  if (cluster->feature_level() < model::NoteShards::kLevel) return {};
   const std::vector<model::Command> commands = LedgerCommands(*cluster, *report);
   term.noted_tally = commands.empty() ? report->shards : nullptr;
+  const Duration took = env_.clock.Now() - began;
   for (const model::Command& command : commands) {
-    if (!Commit(command)) break;
+    if (term.stop.stop_requested() || !Commit(command)) break;
   }
+  return took;
 }
 
 }  // namespace almanac::server

@@ -89,12 +89,17 @@ class SimCluster {
     CHECK(executed.has_value(), executed ? "" : executed.error().message);
   }
 
-  /// The answer of GET /data-ready.
+  /// The answer of GET /data-ready. Without a leader, the server that has run longest answers.
   [[nodiscard]] server::fitness::Readiness ReadinessOf(const Host& host) const {
-    if (leader_ == 0) return {};
-    const server::Census& census = running_.at(leader_)->census();
-    return server::fitness::ReadinessNow(
-        census, {*census.report(), *metadata(), world_.clock().WallNow()}, host.id);
+    if (running_.empty()) return {};
+    const auto oldest = std::ranges::min_element(
+        running_, {}, [](const auto& each) { return each.second->started_at(); });
+    const server::Census& census = running_.at(leader_ != 0 ? leader_ : oldest->first)->census();
+    const auto report = census.report();
+    const auto cluster = metadata();
+    const server::fitness::Evidence evidence{*report, *cluster, world_.clock().WallNow()};
+    return leader_ != 0 ? ReadinessNow(census, evidence, host.id)
+                        : ReadinessWithoutLeader(census, evidence, host.id, world_.clock().Now());
   }
 
   /// Whether the disk has its marker and needs no refill. Both need a leader.

@@ -163,7 +163,8 @@ class LeaderScenario {
 
   void StrikeServers(const Host& victim) {
     Random& random = world_.random();
-    if (Host& late = host(random.Below(cluster_.hosts.size())); random.Chance(0.5)) DelayWrite(late);
+    if (Host& late = host(random.Below(cluster_.hosts.size())); random.Chance(0.5))
+      DelayWrite(late);
     const std::uint64_t kind = random.Below(6);
     const Endpoint any = 1 + random.Below(kServers);
     if (kind == 0) return Transfer(any);  // It can lose and regain its own leadership.

@@ -45,7 +45,8 @@ class OwedChecker {
     Check();
   }
   [[nodiscard]] bool AreAllFit() {
-    return std::ranges::all_of(cluster_.hosts, [&](const Host& host) { return hosts_[&host].is_fit; });
+    return std::ranges::all_of(cluster_.hosts,
+                               [&](const Host& host) { return hosts_[&host].is_fit; });
   }
 
   void Check() {
@@ -58,7 +59,8 @@ class OwedChecker {
         world_.trace().Add(host.name() + " is " + history.readiness, {});
       }
       if (readiness.gets_clients()) history.admitted_at = now();
-      if (HasLedFor(kRecording, std::max(history.changed_at, history.admitted_at))) history.is_seen = true;
+      if (HasLedFor(kRecording, std::max(history.changed_at, history.admitted_at)))
+        history.is_seen = true;
       if (IsFitFor(host, {}) && !readiness.gets_clients()) {
         world_.Violation(host.name() + " is owed nothing, but " + history.readiness);
       }
@@ -79,7 +81,7 @@ class OwedChecker {
 
  private:
   struct History {
-    Instant changed_at{};  ///< When it last left or returned.
+    Instant changed_at{};   ///< When it last left or returned.
     Instant admitted_at{};  ///< When it last got clients.
     bool is_away = false;
     bool has_restarted = false;
@@ -114,11 +116,12 @@ class OwedChecker {
                           : history.has_restarted && HasLedFor(kNewLeader, history.changed_at)) {
         history.is_seen = true;
       }
-      const bool is_awaited = std::ranges::any_of(cluster_.shards, [&](const auto& each) {
-        return IsOwed(host, each.first);
-      });
-      if (!can_read_all || is_awaited || host.takes_handoff_from > now()) history.doubted_at = now();
-      if (std::max(history.doubted_at, history.changed_at) + kRecovery < now()) history.is_fit = true;
+      const bool is_awaited = std::ranges::any_of(
+          cluster_.shards, [&](const auto& each) { return IsOwed(host, each.first); });
+      if (!can_read_all || is_awaited || host.takes_handoff_from > now())
+        history.doubted_at = now();
+      if (std::max(history.doubted_at, history.changed_at) + kRecovery < now())
+        history.is_fit = true;
     }
   }
 
@@ -146,7 +149,6 @@ class OwedChecker {
   // These two return the stated rule that lets the owed node serve, or null.
   [[nodiscard]] const char* LimitOfClients(const Host& host) {
     if (now() > hosts_[&host].changed_at + kOverdueAfter - seconds(1)) return "overdue";
-    if (cluster_.leader() == 0) return "no leader";
     const auto is_fit = [&](const Host& other) { return IsFitFor(other, {}); };
     return std::ranges::any_of(cluster_.hosts, is_fit) ? nullptr : "no node is fit";
   }

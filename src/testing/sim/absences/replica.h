@@ -44,7 +44,8 @@ class Replica final : public consensus::Consensus {
   /// A `leader` of 0 means that the replica knows none.
   void Follow(RaftId leader, Term term) {
     const bool leads = leader == self_;
-    leadership_ = {leads ? consensus::Role::kLeader : consensus::Role::kFollower, term, leader, leads};
+    leadership_ = {leads ? consensus::Role::kLeader : consensus::Role::kFollower, term, leader,
+                   leads};
     store_.OnLeadership(leadership_);
   }
 

@@ -66,6 +66,7 @@ class Server final : public datanode::NodeCalls {
                          },
                      .is_current = [this] { return replica_.leadership().leader != RaftId(); }}) {}
 
+  [[nodiscard]] Instant started_at() const { return started_at_; }
   [[nodiscard]] Replica& replica() { return replica_; }
   [[nodiscard]] server::Census& census() { return supervisor_.census(); }
   void Tick() { supervisor_.Tick(); }
@@ -169,6 +170,7 @@ class Server final : public datanode::NodeCalls {
 
   const ServerEnvironment env_;
   const Clock& clock_;
+  const Instant started_at_ = clock_.Now();
   Replica replica_;
   datanode::NodeObserver observer_;
   Copies copies_;
