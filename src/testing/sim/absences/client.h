@@ -40,13 +40,7 @@ class Client {
     History& history = hosts_[&host];
     history.sick_at = Instant::max();
     history.can_go_unnoticed = can_go_unnoticed;
-    for (const auto& [key, queue] : host.queues) history.had_queue_at[key.first] = now();
-    // The leader cannot learn that a queue has been delivered until its sender is back.
-    for (auto& [target, its] : hosts_) {
-      const auto queue = history.had_queue_at.find(target->id);
-      if (queue != history.had_queue_at.end() && queue->second > now() - kQueueReading)
-        its.sender = &host;
-    }
+    history.owed_at = Instant::max();
   }
   /// No refill restores the points that an unmarked disk has lost.
   void NoteUnmarkedLoss(const Host& host) {
@@ -56,22 +50,25 @@ class Client {
   }
   void NoteReturn(const Host& host) {
     hosts_[&host].sick_at = now();
-    for (auto& [target, its] : hosts_) {
-      if (its.sender == &host) its.sender = nullptr;
-    }
+    hosts_[&host].owed_at = now();
     Check();
   }
 
   void Check() {
     if (cluster_.leader() == 0) leaderless_at_ = now();
+    const bool can_read_all =
+        cluster_.leader() != 0 && std::ranges::all_of(cluster_.hosts, [](const Host& host) {
+          return host.id == NodeId() || (host.answers() && host.is_attached());
+        });
     std::set<const Host*> askers;
     for (const Host& host : cluster_.hosts) {
       if (!host.answers() || host.id == NodeId()) continue;
       History& history = hosts_[&host];
-      for (const auto& [key, queue] : host.queues) history.had_queue_at[key.first] = now();
-      if (host.has_failed_reading) queues_hidden_at_ = now();
+      // Only a reading of every sender ends a debt.
+      const bool may_be_owed = history.owed_at > now() - kQueueReading;
+      if (may_be_owed && (!can_read_all || LacksPoints(host))) history.owed_at = now();
       const bool has_been_away = history.sick_at != Instant::min();
-      if (LacksPoints(host) || history.sender != nullptr ||
+      if (LacksPoints(host) || (may_be_owed && !can_read_all) ||
           (has_been_away && !cluster_.IsDiskSettled(host))) {
         history.sick_at = std::max(history.sick_at, now());
       } else if (history.sick_at < now()) {
@@ -102,8 +99,8 @@ class Client {
     bool can_go_unnoticed = false;
     std::map<ShardId, Points> unmarked_losses{};
     std::string readiness{};
-    std::map<NodeId, Instant> had_queue_at{};  ///< By target.
-    const Host* sender = nullptr;         ///< It has left just after it had a queue for this host.
+    Instant owed_at =
+        Instant::min();  ///< When a leader last could not know that it is owed nothing.
     std::optional<Instant> held_since{};  ///< In the present time without a settled leader.
   };
 
@@ -132,8 +129,7 @@ class Client {
     world_.trace().Add(admission == gateway::Admission::kHold ? "hold" : "refuse",
                        {owner.id.value(), id.value()});
     if (Missing(owner, id).any()) ++counts_["a gateway kept a stale copy back"];
-    const bool has_been_away = hosts_[&owner].sick_at != Instant::min();
-    if (!IsHealthy(owner) || (has_been_away && queues_hidden_at_ > now() - kQueueReading)) return;
+    if (!IsHealthy(owner)) return;
     if (admission != gateway::Admission::kHold)
       return Report(owner, "is healthy, but refuses reads");
     const Instant since = held_since.value_or(now());
@@ -159,13 +155,8 @@ class Client {
     if (hosts_[&owner].can_go_unnoticed) return "an absence that can go unnoticed";
     if (now() < cluster_.shards.at(id).created_at + seconds(1)) return "a new shard";
     if (!IsLeaderSettled()) return "a change of leader";
-    Points unexplained = Missing(owner, id) & ~hosts_[&owner].unmarked_losses[id];
-    if (unexplained.none()) return "a loss before the first marker";
-    for (const Host& sender : cluster_.hosts) {
-      const auto queue = sender.queues.find({owner.id, id});
-      if (queue != sender.queues.end() && !IsHealthy(sender)) unexplained &= ~queue->second.points;
-    }
-    return unexplained.none() ? "the sender has been away" : nullptr;
+    const Points unexplained = Missing(owner, id) & ~hosts_[&owner].unmarked_losses[id];
+    return unexplained.none() ? "a loss before the first marker" : nullptr;
   }
 
   SimWorld& world_;
@@ -173,7 +164,6 @@ class Client {
   Counts& counts_;
   std::map<const Host*, History> hosts_;
   Instant leaderless_at_ = Instant::min();
-  Instant queues_hidden_at_ = Instant::min();  ///< By a running node.
 };
 
 }  // namespace almanac::testing::sim::absences

@@ -62,7 +62,6 @@ class Host {
   std::map<std::pair<NodeId, ShardId>, Handoff> queues;
   Instant takes_handoff_from{};  ///< The senders make no attempt before that.
   bool fails_next_write = false;
-  bool has_failed_reading = false;  ///< It did not answer the last request for its statistics.
 
   [[nodiscard]] const std::string& name() const { return config_.hostname; }
   [[nodiscard]] std::string tcp() const { return name() + ":8088"; }

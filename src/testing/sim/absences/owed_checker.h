@@ -30,7 +30,8 @@ class OwedChecker {
 
   void NoteFault(const Host& host) {
     History& history = hosts_[&host];
-    history = {.changed_at = now(), .is_away = true, .owed = std::move(history.owed)};
+    history = {
+        .left_at = now(), .changed_at = now(), .is_away = true, .owed = std::move(history.owed)};
   }
   /// `has_restarted`: the node's process is a new one, which a leader can see afterwards.
   void NoteReturn(const Host& host, bool has_restarted) {
@@ -81,6 +82,7 @@ class OwedChecker {
 
  private:
   struct History {
+    Instant left_at{};
     Instant changed_at{};   ///< When it last left or returned.
     Instant admitted_at{};  ///< When it last got clients.
     bool is_away = false;
@@ -136,11 +138,13 @@ class OwedChecker {
     });
   }
 
+  /// As `maintenance start` would judge it, if it was called at the host's return.
   [[nodiscard]] bool MayStandIn(const Host& host, ShardId id) const {
     if (cluster_.leader() == 0) return false;
     const auto report = cluster_.report();
     const auto metadata = cluster_.metadata();
-    const server::fitness::Judge judge({*report, *metadata, world_.clock().WallNow()});
+    const server::fitness::Judge judge(
+        {*report, *metadata, world_.clock().WallNow(), hosts_.at(&host).changed_at});
     const server::fitness::JudgedShard judged = judge.OfShard(id);
     const server::fitness::JudgedCopy* copy = judged.Find(host.id);
     return copy != nullptr && IsFit(copy->conditions, server::fitness::Purpose::kStandIn);
@@ -154,6 +158,9 @@ class OwedChecker {
   }
   [[nodiscard]] const char* LimitOfReads(const Host& host, ShardId id) {
     if (now() > hosts_[&host].changed_at + kOverdueAfter - seconds(1)) return "overdue";
+    if (!hosts_[&host].has_restarted && now() < hosts_[&host].left_at + kUnnoticedAbsence) {
+      return "the gateway's verdict is not overdue yet";
+    }
     if (host.has_spent_its_wait() && !IsLeaderSettled()) return "the gateway has no verdict";
     const auto is_fit = [&](const Host* other) { return IsFitFor(*other, id); };
     return std::ranges::any_of(cluster_.shards.at(id).owners, is_fit) ? nullptr : "no owner is fit";

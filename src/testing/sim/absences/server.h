@@ -103,9 +103,10 @@ class Server final : public datanode::NodeCalls {
   datanode::NodeStatistics Read(const std::string& address, Duration patience,
                                 const std::stop_token& /*stop*/) override {
     using State = datanode::HandoffQueues::State;
-    Host& host = HostAt(address);
-    host.has_failed_reading = !host.Reach(address, patience) || !host.is_attached();
-    if (host.has_failed_reading) return {{State::kUnreachable, {}, "no response"}};
+    const Host& host = HostAt(address);
+    if (!host.Reach(address, patience) || !host.is_attached()) {
+      return {{State::kUnreachable, {}, "no response"}};
+    }
     datanode::NodeStatistics statistics{{State::kListed, {}, ""}, host.disk.Count()};
     statistics.clock = clock_.WallNow();
     statistics.started = host.started();
