@@ -133,6 +133,7 @@ struct ApiContext {
   Relay relay;
   std::shared_ptr<ExpectedNodes> expected_nodes = std::make_shared<ExpectedNodes>();
   std::shared_ptr<AdminRemovals> admin_removals = std::make_shared<AdminRemovals>();
+  Instant opened_at = clock.Now();
 };
 
 }  // namespace almanac::server

@@ -34,7 +34,9 @@ class CatchingUp : public ::testing::Test {
   }
 
   void Commit(const model::Command& command) {
-    const auto applied = model::Apply(cluster_, command, {.log_index = index_ = index_.Next()});
+    model::EntryContext entry{};
+    entry.log_index = index_ = index_.Next();
+    const auto applied = model::Apply(cluster_, command, entry);
     ASSERT_TRUE(applied.outcome.ok()) << applied.outcome.error;
     cluster_ = applied.next;
   }

@@ -7,6 +7,7 @@
 
 #include <boost/json.hpp>
 
+#include "base/os/waiting.h"
 #include "server/api/routes.h"
 #include "server/census/census.h"
 #include "server/fitness/live_readiness.h"
@@ -16,13 +17,14 @@ namespace {
 
 /// How long a follower waits for the leader. It is shorter than the timeout of a readiness probe.
 constexpr std::chrono::milliseconds kLeaderReadinessPatience{1500};
+constexpr std::chrono::milliseconds kBetweenReadinessQuestions{50};
 /// Longer than any host name with a port.
 constexpr std::size_t kReadinessNameBytesMax = 300;
 /// Only a node that is not ready gets this status, so a probe can treat any other as ready.
 constexpr int kGetsNoClientsStatus = 409;
 
 /// For the data node with this TCP address, HTTP address or id.
-fitness::Readiness OwnReadiness(const ApiContext& context, const std::string& name, bool leads) {
+fitness::Readiness OwnReadiness(const ApiContext& context, const std::string& name) {
   // Read the report before the metadata. Then, if the report no longer shows a displaced copy, the
   // metadata already has its refill.
   const auto report = context.data.census.report();
@@ -35,8 +37,33 @@ fitness::Readiness OwnReadiness(const ApiContext& context, const std::string& na
     }
   }
   const fitness::Evidence evidence{*report, *cluster, context.clock.WallNow()};
-  return leads ? ReadinessNow(context.data.census, evidence, asked)
-               : ReadinessWithoutLeader(context.data.census, evidence, asked, context.clock.Now());
+  return context.member.leadership().is_serving
+             ? ReadinessNow(context.data.census, evidence, asked)
+             : ReadinessWithoutLeader(context.data.census, evidence, asked, context.clock.Now());
+}
+
+/// Such a server may have neither a leader nor the record yet, although the cluster has both.
+bool HasJustOpened(const ApiContext& context) {
+  return context.clock.Now() < context.opened_at + fitness::kRefusalWithoutLeaderMax;
+}
+
+/// Blocks until the deadline at most.
+fitness::Readiness AskForReadiness(const ApiContext& context, const std::string& name,
+                                   Deadline deadline) {
+  using enum fitness::Readiness::Kind;
+  while (true) {
+    fitness::Readiness answer;
+    if (const std::string leader = context.member.LeaderAddress().http; !leader.empty()) {
+      answer = fitness::ParseReadiness(
+          context.membership.peers.DataNodeReadiness(leader, name, deadline).value_or(""));
+    }
+    if (answer.kind == kUndecided) answer = OwnReadiness(context, name);
+    if (answer.kind != kUndecided || !HasJustOpened(context) ||
+        context.clock.Now() + kBetweenReadinessQuestions >= deadline) {
+      return answer;
+    }
+    SleepFor(context.clock, kBetweenReadinessQuestions);
+  }
 }
 
 void ReplyReadiness(const CallPtr& call, fitness::Readiness readiness) {
@@ -55,24 +82,15 @@ void DataReady(const CallPtr& call) {
                       "node must be the TCP address, the HTTP address or the id of a data node");
   }
   const ApiContext& context = call->context();
-  const auto reply_alone = [call, node] {
-    const ApiContext& own = call->context();
-    ReplyReadiness(call, OwnReadiness(own, node, own.member.leadership().is_serving));
-  };
-  const std::string leader = context.member.LeaderAddress().http;
-  if (context.member.leadership().is_serving || leader.empty() ||
-      call->Parameter("relayed") == "true") {
-    return reply_alone();
-  }
+  const bool has_leader = !context.member.LeaderAddress().http.empty();
+  const bool asks = !context.member.leadership().is_serving &&
+                    call->Parameter("relayed") != "true" && (has_leader || HasJustOpened(context));
   // Ask the leader on the caller's behalf, because a load balancer follows no redirect.
   const Deadline deadline = context.clock.Now() + kLeaderReadinessPatience;
-  const bool is_submitted = context.workers.questions.Submit([=] {
-    const auto reason = call->context().membership.peers.DataNodeReadiness(leader, node, deadline);
-    const fitness::Readiness answer = fitness::ParseReadiness(reason.value_or(""));
-    if (answer.kind == fitness::Readiness::Kind::kUndecided) return reply_alone();
-    ReplyReadiness(call, answer);
+  const bool is_submitted = asks && context.workers.questions.Submit([call, node, deadline] {
+    ReplyReadiness(call, AskForReadiness(call->context(), node, deadline));
   });
-  if (!is_submitted) reply_alone();
+  if (!is_submitted) ReplyReadiness(call, OwnReadiness(context, node));
 }
 
 }  // namespace almanac::server::routes
