@@ -252,9 +252,10 @@ void Census::Tick() {
     if (has_changed) Publish();
     BackgroundRound();
     const auto ended = report();
-    const bool is_urgent = std::ranges::any_of(ended->nodes, [&](const DataNodeReport& node) {
+    const auto is_held = [&](const DataNodeReport& node) {
       return node.is_starting || IsHeldForCatchUp(node, ended->taken_at);
-    });
+    };
+    const bool is_urgent = !ended->absences.empty() || std::ranges::any_of(ended->nodes, is_held);
     return std::max<Duration>(is_urgent ? kBetweenUrgentRounds : kBetweenRounds,
                               tally_took_.load() * kPausePerPass);
   });

@@ -7,6 +7,7 @@
 #include "model/apply/apply.h"
 #include "model/conditions/observations.h"
 #include "server/census/catch_up_watch.h"
+#include "server/census/copy_review.h"
 #include "server/census/queue_watch.h"
 #include "server/fitness/standing.h"
 
@@ -134,6 +135,18 @@ TEST_F(CatchingUp, LastsUntilTheBytesThatWereQueuedAtTheReturnAreDelivered) {
   EXPECT_EQ(fitness::TallyShards(report_).fewest_replicas, 2U);
   EXPECT_TRUE(Record().debts.empty());
   EXPECT_EQ(entries_, 3);
+}
+
+TEST_F(CatchingUp, LastsUntilTheLeaderHasCommittedItsEnd) {
+  Leave(2);
+  EXPECT_FALSE(Return(2).is_catching_up);
+  report_.review = std::make_shared<const CopyReview>();
+  const auto is_barred = [&](const model::Cluster& cluster) {
+    const fitness::Judge judge({report_, cluster, report_.taken_at_wall});
+    return judge.OfNode(NodeId(2)).Has(fitness::Condition::kCatchingUp);
+  };
+  EXPECT_TRUE(is_barred(*report_.cluster));
+  EXPECT_FALSE(is_barred(*cluster_));
 }
 
 TEST_F(CatchingUp, LastsUntilEverySenderAndTheNodeItselfHaveBeenRead) {

@@ -111,9 +111,12 @@ Conditions Judge::MarksOf(NodeId id) const {
   return is;
 }
 
-const model::Absence& Judge::UnreviewedAbsence(NodeId id) const {
+const model::Absence& Judge::BindingAbsence(NodeId id) const {
   static const model::Absence none;
-  if (census().review || &cluster() == census().cluster.get()) return none;
+  const bool counts = census().review
+                          ? std::ranges::count(census().absences, id, &model::Absence::node) > 0
+                          : &cluster() != census().cluster.get();
+  if (!counts) return none;
   const std::vector<model::Absence>& absences = model::ObservationsOf(cluster()).absences;
   const auto found = std::ranges::find(absences, id, &model::Absence::node);
   return found == absences.end() ? none : *found;
@@ -133,7 +136,7 @@ Conditions Judge::DeriveNodeConditions(const DataNodeReport& node) const {
   if (node.is_hung) return is.With({kHung});
   is.Set(kStarting, node.is_starting || node.node.id == evidence_.restarted);
   if (node.is_catching_up) is.Set(IsHeldForCatchUp(node, instant) ? kCatchingUp : kOverdue);
-  if (IsHeldForCatchUp(UnreviewedAbsence(node.node.id), now())) is.Set(kCatchingUp);
+  if (IsHeldForCatchUp(BindingAbsence(node.node.id), now())) is.Set(kCatchingUp);
   if (const WriteFault* fault = node.write_fault()) {
     // kTimeout and the causes after it are failures to reach another owner.
     is.Set(fault->cause < WriteFailure::kTimeout ? kWritesFailing : kWritesBlocked);
@@ -185,7 +188,7 @@ Conditions Judge::OfNode(NodeId id) const {
   const DataNodeReport* node = census().Find(id);
   Conditions is = node == nullptr ? MarksOf(id).With({kUnlisted})
                                   : nodes_[static_cast<std::size_t>(node - census().nodes.data())];
-  if (node == nullptr) is.Set(kCatchingUp, IsHeldForCatchUp(UnreviewedAbsence(id), now()));
+  if (node == nullptr) is.Set(kCatchingUp, IsHeldForCatchUp(BindingAbsence(id), now()));
   is.Set(kRefilling, CountShardsToRefill(id) > 0);
   is.Set(kDamaged, census().shards && census().shards->damaged.contains(id));
   is.Set(kLagging, Joining().contains(id));
@@ -295,7 +298,7 @@ void Judge::AddQueues(JudgedShard* judged) const {
     copy.conditions.Set(
         kBehind,
         copy.node->awaits_queues || copy.node->behind.contains(judged->id) ||
-            (!copy.conditions.Has(kDown) && IsOwed(UnreviewedAbsence(copy.id()), judged->id)));
+            (!copy.conditions.Has(kDown) && IsOwed(BindingAbsence(copy.id()), judged->id)));
     copy.conditions.Set(kQueued, queued_.contains({copy.id(), judged->id}));
   }
 }

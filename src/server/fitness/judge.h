@@ -91,9 +91,11 @@ class Judge {
   /// Returns the node's conditions that are marks in the replicated state: kMaintenance, kDraining
   /// and kFull.
   [[nodiscard]] Conditions MarksOf(NodeId id) const;
-  /// Just after an election, the report is still a follower's, and may be older than the record.
-  /// Returns the node's record in that case, and otherwise one without debts.
-  [[nodiscard]] const model::Absence& UnreviewedAbsence(NodeId id) const;
+  /// Returns the node's committed record if it counts beside the report, and otherwise one without
+  /// debts. It counts just after an election, when the report is a follower's and may be older. It
+  /// also counts until the leader has committed its own change, or else the next leader could bar a
+  /// node that this one has called fit.
+  [[nodiscard]] const model::Absence& BindingAbsence(NodeId id) const;
   [[nodiscard]] Conditions DeriveNodeConditions(const DataNodeReport& node) const;
   void AddListings(const model::Shard& shard, JudgedShard* judged) const;
   void AddDisks(JudgedShard* judged) const;
