@@ -28,10 +28,9 @@ def operate(cluster, story, *words):
     story.check(done.returncode == 0, "influxd-ctl %s: %s" % (" ".join(words), (done.stdout + done.stderr).strip()))
 
 
-def show(cluster):
+def show(cluster, story):
     nodes, shards = cluster.ctl("show"), cluster.ctl("show-shards")
-    lines = (nodes.stdout + nodes.stderr + shards.stdout + shards.stderr).splitlines()
-    print("".join("        " + line + "\n" for line in lines))
+    story.output(nodes.stdout + nodes.stderr + shards.stdout + shards.stderr)
 
 
 def write(story, node, day, text):
@@ -65,30 +64,33 @@ def leave(cluster, story, node):
     pc.Writer(cluster.nodes).write(wire.encode_command(wire.command("CreateDatabase", Name="after-it-left")))
     pc.wait_for("no poll of it is open", lambda: not node.state()["is_polling"])
     story.check(not node.saved_meta_servers() and not node.stored_shards(),
-                "%s has wiped itself, and is no ghost" % node.tcp)
+                "%s has deleted its shards and its list of servers" % node.tcp)
 
 
 def act(cluster, story, nodes):
-    story.step("two fake data nodes (%s)" % ", ".join(n.tcp for n in nodes[:2]))
+    story.begin("Data nodes join, move and leave")
+    story.did("In a new cluster, add two data nodes and kill the leader. Then move one node's disk to a new address "
+              "with `update-data`, and take the other out with `remove-data`.")
     first, second, heir = nodes
     for node in (first, second):
         operate(cluster, story, "add-data", node.tcp)
     index = create_database(cluster)
     pc.wait_for("both see the database", lambda: min(first.index(), second.index()) >= index)
-    write(story, first, 0, "the first writes")
+    write(story, first, 0, "the first node writes")
     leader = cluster.leader()
-    story.step("kill -9 of the leader, %s" % leader.http)
     leader.kill()
-    write(story, first, 1, "the first writes on")
-    write(story, second, 2, "the second writes on")
+    write(story, first, 1, "the first node writes after the leader's crash")
+    write(story, second, 2, "the second node writes after the leader's crash")
     leader.start()
     cluster.wait_equal()
-    show(cluster)
+    show(cluster, story)
     replace(cluster, story, first, heir)
     leave(cluster, story, second)
-    write(story, heir, 3, "the heir writes on")
-    show(cluster)
+    write(story, heir, 3, "the moved node writes")
+    show(cluster, story)
     operate(cluster, story, "health")
+    story.conclude("Every write succeeded, although each needed a new shard from the servers.",
+                   "The moved node has kept its id, and the removed node has deleted its data.")
 
 
 def tell(cluster, story):

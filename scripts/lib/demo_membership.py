@@ -47,31 +47,31 @@ def use_client_library(cluster, story):
     done = run(cluster, "almanac-example", "-servers", servers, "write", "25")
     last = cluster.leader().state()["index"]
     story.check(done.returncode == 0 and done.stdout.startswith("index=%d " % last),
-                "a fourth process wrote 50 commands through the client library, and its copy shows the last: %s"
+                "a program wrote 50 commands through the client library, and its copy shows the last: %s"
                 % said(done))
 
 
 def remove_and_add_again(cluster, story):
     asked, target = cluster.nodes[0], cluster.nodes[2]
     before = listing(target.dir)
-    print("        %s holds: %s" % (target.name, ", ".join(before)))
+    story.output("%s holds: %s" % (target.name, ", ".join(before)))
     done = run(cluster, "influxd_ctl", "-admin", asked.admin, "remove-meta", "-y", target.http)
     story.check(done.returncode == 0, "influxd_ctl remove-meta -y %s, by the admin service of %s: %s"
                 % (target.http, asked.name, said(done)))
     after = listing(target.dir)
-    print("        %s holds: %s" % (target.name, ", ".join(after)))
+    story.output("%s holds: %s" % (target.name, ", ".join(after)))
     story.check(identity(target)["state"] == "removed" and not any(name.startswith("raft/") for name in after),
                 "it has wiped itself, and node.json says that it was removed")
     rest = cluster.nodes[:2]
     story.check(all(target.http not in voters(n) for n in rest), "the others know two voters")
-    print("".join("        " + line + "\n" for line in said(cluster.ctl("show")).splitlines()))
+    story.output(said(cluster.ctl("show")))
 
     target.stop()
     target.start()
     pc.wait_for("the removed server answers without a leader", lambda: target.status()["leader"] == "", 10)
     status = rest[0].execute(create("without the third"))[0]
     story.check(status in (200, 307) and len(voters(rest[0])) == 2,
-                "it was started again, stays out, and disturbs nobody")
+                "after a restart it stays out, and the others still accept changes")
 
     done = cluster.ctl("add-meta", target.http)
     story.check(done.returncode == 0, "influxd-ctl add-meta: %s" % said(done))
@@ -88,7 +88,6 @@ def recover_from_a_lost_quorum(cluster, story):
     story.check(done.returncode == 0, "a cluster of two: %s" % said(done))
     pc.wait_for("two voters", lambda: len(voters(left)) == 2, 10)
     third.stop()
-    story.step("kill -9 of %s: one of two is no majority" % dead.name)
     dead.kill()
     index = left.state()["index"]
     # Until it notices, it sends writers on to the leader that was, or waits with them.
@@ -96,16 +95,26 @@ def recover_from_a_lost_quorum(cluster, story):
     story.check(True, "a write is refused: 503 %s" % answer)
     left.stop()
     done = run(cluster, "influxd-meta", "recover", "-config", left.write_config(), "-y")
-    print("".join("        " + line + "\n" for line in said(done).splitlines()))
+    story.output(said(done))
     story.check(done.returncode == 0, "influxd-meta recover on %s" % left.name)
     left.start()
     pc.wait_for("it leads", lambda: left.status()["leader"] == left.raft, 20)
     status, _, _ = left.execute(create("after the recovery"))
     story.check(status == 200 and left.state()["index"] > index + 1000000,
-                "writes go on, at index %d: no client can take an old answer for a new one" % left.state()["index"])
+                "changes continue at index %d, far above any that a client has seen" % left.state()["index"])
 
 
 def tell(cluster, story):
+    story.begin("A meta server is removed, and added again")
+    story.did("Make changes through the C++ client library. Run `remove-meta` for one server, restart that server, "
+              "and add it again.")
     use_client_library(cluster, story)
     remove_and_add_again(cluster, story)
+    story.conclude("The library's cache showed its 50 changes at once.",
+                   "The removed server erased its metadata, stayed out until `add-meta`, and then caught up.")
+
+    story.begin("The majority of the meta servers is lost")
+    story.did("Shrink the cluster to two servers, kill one, and run `influxd-meta recover` on the other.")
     recover_from_a_lost_quorum(cluster, story)
+    story.conclude("Changes were refused with HTTP 503 until the recovery, and then succeeded again.",
+                   "The remaining server leads, and clients cannot mistake its state for an older one.")

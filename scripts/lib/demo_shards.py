@@ -5,11 +5,11 @@ Then a backup brings back a dropped database. Each database is kept together, as
 import json
 import os
 import time
-from typing import Protocol
 
 import data_node
 import process_cluster as pc
 import shard_load
+from demo_story import Story
 
 DATABASE = "metrics"
 #: A rebalance moves whole databases, so it needs several.
@@ -19,10 +19,12 @@ DAYS = 3
 SERVER_ENVIRONMENT = {"INFLUXDB_SHARDS_MOVE_GRACE": "300ms", "INFLUXDB_SHARDS_AUTO_REFILL": "true"}
 
 
-class Story(Protocol):
-    def step(self, text: str) -> None: ...
-
-    def check(self, held: bool, text: str) -> None: ...
+def writes_of(load: shard_load.Load) -> str:
+    """The one writer numbers its points, so each failed write leaves a gap before the next acknowledged one."""
+    load.wait_for(shard_load.BATCH)
+    numbers = list(load.acknowledged)
+    sent, failed = max(numbers) // shard_load.BATCH, (max(numbers) - len(numbers)) // shard_load.BATCH
+    return f"{failed or 'None'} of {sent} writes {'has' if failed < 2 else 'have'} failed so far."
 
 
 class Act:
@@ -34,7 +36,7 @@ class Act:
     def operate(self, *words: str) -> None:
         done = self.cluster.ctl(*words)
         self.story.check(done.returncode == 0, "influxd-ctl " + " ".join(words))
-        print("".join(f"        {line}\n" for line in (done.stdout + done.stderr).splitlines()), end="")
+        self.story.output(done.stdout + done.stderr)
 
     def add_node(self) -> data_node.DataNode:
         node = data_node.DataNode(self.program, os.path.join(self.cluster.root, f"data{len(self.nodes) + 1}"),
@@ -61,8 +63,9 @@ class Act:
         self.story.check(bool(load.acknowledged), f"all {len(load.acknowledged)} acknowledged points have 2 replicas")
 
     def play(self) -> None:
-        self.story.step(f"two {'real' if self.program.is_real else 'fake'} data nodes, three databases with two "
-                        "replicas, and a writer of old and new points")
+        self.story.begin("The cluster grows while a client writes")
+        self.story.did("In a new cluster, two data nodes each hold a replica of three databases. Add a third node, "
+                       "and run `rebalance`.")
         first, second = self.add_node(), self.add_node()
         self.operate("placement", "together")
         today = time.time_ns() // shard_load.DAY * shard_load.DAY
@@ -75,20 +78,27 @@ class Act:
             self.add_node()
             self.operate("rebalance", "-y", "-wait", "1m")
             self.operate("placement")
-            self.story.step(f"kill -9 of the data node {second.tcp}")
+            self.story.conclude(writes_of(load), "The job that moves shards to the new node has finished.")
+            self.story.begin("A data node dies, and does not return")
+            self.story.did("Kill it with SIGKILL. Run `heal`, which copies its shards from their other replicas, and "
+                           "then `remove-data`.")
             second.kill()
             pc.wait_for("the leader finds it down",
                         lambda: json.loads(self.cluster.ctl("heal", "-dry-run", "-o", "json").stdout)["moves"], 30, 0.3)
             self.operate("heal", "-y", "-wait", "1m")
             self.operate("remove-data", "-force", second.tcp)
+            writes = writes_of(load)
         self.check_points(load)
         self.operate("show", "-v")
         placement = json.loads(self.cluster.ctl("placement", "-o", "json").stdout)["databases"]
         self.story.check(not any(one["split"] for one in placement), "each database is still together on two nodes")
+        self.story.conclude(writes, f"Each of the {len(load.acknowledged)} acknowledged points is in the files of both "
+                                    "remaining nodes.")
         self.drop_and_restore(first, load)
 
     def drop_and_restore(self, node: data_node.DataNode, load: shard_load.Load) -> None:
-        self.story.step(f"a backup, DROP DATABASE {DATABASE}, and a restore")
+        self.story.begin("A database is dropped by mistake")
+        self.story.did(f"Run `backup`, then DROP DATABASE {DATABASE}, and then `restore`.")
         directory = os.path.join(self.cluster.root, "backup")
         self.operate("backup", directory)
         shards = self.shards()
@@ -99,6 +109,9 @@ class Act:
                                     for one in self.nodes if one.alive()))
         self.operate("restore", "-y", "-db", DATABASE, directory)
         self.check_points(load)
+        pc.wait_for("a query counts the restored points", lambda: node.count(DATABASE, "load") >= len(load.acknowledged))
+        self.story.conclude("The database was gone, and a query now counts its points again.",
+                            "Every acknowledged point is back, with two replicas.")
 
 
 def tell(cluster: pc.Cluster, story: Story) -> None:

@@ -16,10 +16,19 @@ def run_demo(*args):
 
 
 class DemoTest(unittest.TestCase):
-    def test_passes(self):
+    def test_tells_a_short_story(self):
         done = run_demo()
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertIn("All of it held", done.stdout)
+        lines = done.stdout.splitlines()
+        self.assertLessEqual(len(lines), 65, done.stdout)
+        self.assertLessEqual(max(map(len, lines)), 100, done.stdout)
+        self.assertRegex(done.stdout, r"(?s)(\n\d\. [^\n]+\n +Action: [^:]+Clients: [^:]+Checked: [^:]+?){8}\n\nAll checks passed")
+        self.assertIn("What to try next", done.stdout)
+
+    def test_prints_every_check_on_request(self):
+        done = run_demo("--verbose")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertIn("All checks passed", done.stdout)
         self.assertIn("same digest on all three", done.stdout)
         self.assertRegex(done.stdout, r"(?s)ok  influxd-ctl rebalance.*Job 1: .*; done.*ok  influxd-ctl heal.*Job 2: .*; done")
         self.assertIn("ok  each database is still together", done.stdout)
@@ -30,7 +39,9 @@ class DemoTest(unittest.TestCase):
         done = run_demo("--hold-back")
         self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"FAIL .*all replicas hold the same entries")
-        self.assertNotIn("All of it held", done.stdout)
+        self.assertNotIn("All checks passed", done.stdout)
+        self.assertNotIn("Checked:", done.stdout)
+        self.assertIn("ok  influxd-ctl add-meta", done.stdout)
 
 
 if __name__ == "__main__":
