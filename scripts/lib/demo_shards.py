@@ -109,7 +109,7 @@ class Act:
                                     for one in self.nodes if one.alive()))
         self.operate("restore", "-y", "-db", DATABASE, directory)
         self.check_points(load)
-        pc.wait_for("a query counts the restored points", lambda: node.count(DATABASE, "load") >= len(load.acknowledged))
+        pc.wait_for("a query counts the points", lambda: node.count(DATABASE, "load") >= len(load.acknowledged))
         self.story.conclude("The database was gone, and a query now counts its points again.",
                             "Every acknowledged point is back, with two replicas.")
 
