@@ -88,6 +88,10 @@ tl::expected<ShownStatus, std::string> Probe(Invocation& invocation, const std::
     if (http::IsWrongPort(found, wanted)) {
       return tl::unexpected(http::DescribeWrongPort(address, found, wanted));
     }
+    if (found == http::Service::kNotHttp && wanted == http::Service::kDataTcp) {
+      return tl::unexpected(address + " is unreachable: " + body.error().message + "; " +
+                            http::DescribeWrongPort(address, found, wanted));
+    }
   }
   if (!body) return tl::unexpected(address + " is unreachable: " + body.error().message);
   auto status = ParseStatus(*body);

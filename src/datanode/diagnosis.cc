@@ -23,7 +23,7 @@ tl::unexpected<Error> Diagnose(Error error, const Clock& clock, const std::strin
   }
   const http::Listener found = http::Identify(clock, address, stop);
   if (found.service == Service::kNotHttp) {
-    error.message += "; if this is not the TCP port of a data node (default 8088), use that port";
+    error.message += "; " + http::DescribeWrongPort(address, found.service, Service::kDataTcp);
   } else if (found.service != Service::kDataTcp && found.service != Service::kNone) {
     error.message = http::DescribeWrongPort(address, found.service, Service::kDataTcp);
   } else if (found.service == Service::kDataTcp && found.uses_tls != use_tls) {

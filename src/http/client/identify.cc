@@ -81,6 +81,12 @@ bool IsWrongPort(Service found, Service wanted) {
 
 std::string DescribeWrongPort(const std::string& address, Service found, Service wanted) {
   const std::string there(DescribeService(found));
+  if (wanted == Service::kDataTcp && found == Service::kNotHttp) {
+    // A Raft port and the backup port of a single node both close the connection without a word.
+    return "if " + address +
+           " is a single-node InfluxDB, it cannot join a cluster: run the influxd of "
+           "chengshiwen/influxdb-cluster; otherwise use the data node's TCP port (default 8088)";
+  }
   if (wanted == Service::kDataTcp) {
     return address + " is not the TCP port of a data node: " + there +
            "; use the port of the data node's bind-address (default 8088)";

@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 import scenario
 from scenario import data_node, pc
 
+import single_node  # isort: skip
 import wire  # isort: skip
 
 
@@ -50,6 +51,15 @@ class Mistakes(unittest.TestCase):
                             self.assert_refused(cluster.ctl(command, bind=address), what, "8091")
             self.assert_refused(cluster.ctl("remove-meta", meta.http, "-admin", meta.http), "8084")
             self.assertIn(node.tcp, cluster.must("show"))
+
+    def test_a_single_node_influxdb_is_named(self):
+        if not os.path.exists(os.path.join(single_node.PROGRAMS, "influxd")):
+            self.skipTest("Debian's influxdb is missing: run scripts/setup test")
+        cause = "is a single-node InfluxDB, it cannot join a cluster"
+        with scenario.Cluster(size=1) as cluster, single_node.SingleNode(os.path.join(cluster.root, "stock")) as stock:
+            self.assert_refused(cluster.form().ctl("add-data", stock.tcp), cause, "chengshiwen/influxdb-cluster")
+            self.assertIn(cause, cluster.ctl("add-data", "-dry-run", stock.tcp).stdout)
+            self.assertNotIn(stock.tcp, cluster.must("show"))
 
     def test_differing_tls_settings_name_data_use_tls(self):
         for use_tls in (False, True):
