@@ -24,6 +24,7 @@ add_custom_target(almanac_installable)
 add_dependencies(almanac_installable influxd-meta influxd-ctl influxd-gateway almanac_bundle almanac_notices)
 
 install(TARGETS influxd-meta RUNTIME COMPONENT server)
+install(PROGRAMS ${CMAKE_SOURCE_DIR}/packaging/almanac-trial TYPE BIN COMPONENT server)
 install(FILES ${CMAKE_BINARY_DIR}/share/influxd-meta.8.gz DESTINATION share/man/man8 COMPONENT server)
 # The reference's package owns /etc/influxdb/influxdb-meta.conf, so ours ships a sample that postinst copies.
 install(FILES ${CMAKE_SOURCE_DIR}/conf/influxd-meta.conf DESTINATION share/almanac RENAME influxdb-meta.conf

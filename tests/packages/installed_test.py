@@ -65,7 +65,7 @@ class Installed(unittest.TestCase):
         lib = self.libraries
         for path in ("bin/influxd-meta", "bin/influxd-ctl", "bin/influxd_ctl", "lib/systemd/system/influxd-meta.service",
                      "lib/systemd/system/influxd-backup.timer", "bin/influxd-gateway", "libexec/almanac/gateway-redirect",
-                     "lib/systemd/system/influxd-gateway-redirect.service",
+                     "lib/systemd/system/influxd-gateway-redirect.service", "bin/almanac-trial",
                      "libexec/almanac/gateway-refusal", "lib/systemd/system/influxd-gateway-refusal.socket",
                      "lib/systemd/system/influxd-gateway-refusal@.service",
                      "share/man/man8/influxd-meta.8.gz", "share/man/man1/influxd-ctl.1.gz",
