@@ -142,10 +142,23 @@ def drain(milliseconds: int, shards: int) -> float:
         return seconds
 
 
+def fail_over(milliseconds: int) -> tuple[float, float]:
+    """Kills the leader. Returns the seconds until a server, and until a data node, has made the next change."""
+    with two_nodes(2) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        separate(cluster, milliseconds)
+        leader = cluster.leader()
+        writer = pc.Writer([server for server in cluster.nodes if server is not leader])
+        leader.kill()
+        began = time.monotonic()
+        statement = pool.submit(lambda: (cluster.data[1].query("CREATE DATABASE by_node"), time.monotonic() - began))
+        writer.write(harness.create("by_server"))
+        return writer.longest_gap, statement.result()[1]
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench distance", description=__doc__)
     parser.add_argument("-bin", required=True, help=argparse.SUPPRESS)
-    parser.add_argument("-only", choices=("move", "repair", "drain"))
+    parser.add_argument("-only", choices=("move", "repair", "drain", "failover"))
     parser.add_argument("-ms", type=int, default=30, help="the round trip between the data centres")
     parser.add_argument("-values", type=int, default=600_000, help="of the repair")
     parser.add_argument("-shards", type=int, default=50, help="of the drain")
@@ -165,6 +178,10 @@ def main() -> None:
         near, far = drain(0, options.shards), drain(options.ms, options.shards)
         print(f"drain: {far:.0f} s at {options.ms} ms, and {near:.0f} s without delay;",
               f"goal {DRAIN_GOAL} times:", verdict(far <= DRAIN_GOAL * near))
+    if options.only in (None, "failover"):
+        servers, statements = zip(*(fail_over(options.ms) for _ in range(3)), strict=True)
+        print(f"failover: the servers pause for {min(servers):.1f} to {max(servers):.1f} s, and a node's statement",
+              f"takes {min(statements):.1f} to {max(statements):.1f} s")
 
 
 if __name__ == "__main__":
