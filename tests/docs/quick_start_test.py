@@ -1,16 +1,31 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the README's quick start as written. `influxd` is $ALMANAC_DATA_NODE if that is set, else the fake data node."""
+"""Runs the README's quick start as written, and almanac-trial's other commands.
+
+`influxd` is $ALMANAC_DATA_NODE if that is set, else the fake data node. With --packages, it instead installs the
+packages in an empty Debian as the README says, and runs the quick start there without root.
+"""
 import argparse
 import os
+import shutil
+import socket
 import sys
+import tempfile
 import unittest
+from pathlib import Path
 
 import shell_blocks
 from shell_blocks import Block
 
-PROGRAMS = {}
+sys.path[:0] = [str(shell_blocks.ROOT / folder) for folder in ("scripts/lib", "tests/packages")]
+
+import scratch_root  # noqa: E402
+import single_node  # noqa: E402
+
+PROGRAMS = {"almanac-trial": shell_blocks.ROOT / "packaging/almanac-trial"}
+README = (shell_blocks.ROOT / "README.md").read_text()
+FILES = ".local/state/almanac-trial"
 
 PAGE = """\
 ## Before
@@ -38,19 +53,100 @@ echo after
 """
 
 
+def follow_quick_start(case, shell, **options):
+    start, write, kill, read, removal, stop = shell_blocks.extract(README, "Quick start")
+    case.assertTrue(read.expected)
+    if not os.environ.get("ALMANAC_DATA_NODE"):  # The fake can only count.
+        read = Block(read.commands.replace("SELECT load", "SELECT count(load)"))
+    dead = Block("curl -sS 127.0.0.1:28086/ping 127.0.0.1:28091/ping || true")
+    members = Block("influxd-ctl -bind 127.0.0.2:28091 show")
+    gone = Block(f"test ! -e ~/{FILES}; curl -sS 127.0.0.{{2:28086,2:28091,3:28091}}/ping || true")
+    outputs = shell.run([start, write, kill, dead, read, removal, members, stop, gone], **options)
+    case.assertEqual(outputs[3].count("Failed to connect"), 2, outputs[3])
+    case.assertRegex(outputs[4], r',(0\.5|1)\]\]')
+    servers = outputs[6].partition("Meta Nodes")[2]
+    case.assertEqual([f"127.0.0.{n}:28091" in servers for n in (1, 2, 3)], [False, True, True], outputs[6])
+    case.assertEqual(outputs[8].count("Failed to connect"), 3, outputs[8])
+
+
 class QuickStart(unittest.TestCase):
     def test_runs_as_written(self):
-        blocks = shell_blocks.extract((shell_blocks.ROOT / "README.md").read_text(), "Quick start")
         with shell_blocks.shell(PROGRAMS) as shell:
-            # This ends only if the last step has stopped every process.
-            stopped = Block("for address in 127.0.0.{1,2,3}:8091 127.0.0.1:8086; do\n"
-                            "  while curl -s -o /dev/null $address/ping; do sleep 0.1; done\ndone")
-            start, removal, write = blocks
-            outputs = shell.run([start, Block("curl -fsS 127.0.0.2:8091/status"), removal, write, stopped], timeout=90)
-        self.assertIn('"leader":"127.0.0.1:8089"', outputs[1])
-        members = outputs[2].partition("Meta Nodes")[2]
-        self.assertEqual([f"127.0.0.{n}:8091" in members for n in (1, 2, 3)], [False, True, True], outputs[2])
-        self.assertRegex("".join(outputs), r"demo\s+month\s.*127\.0\.0\.1:8088")
+            follow_quick_start(self, shell)
+
+
+class FromPackages(unittest.TestCase):
+    def test_installs_and_runs_without_root(self):
+        root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="almanac-readme-")))
+        scratch_root.run("tar", "-C", root, "-xf", scratch_root.base_archive())
+        for name in ("hosts", "resolv.conf"):
+            shutil.copy(f"/etc/{name}", root / "etc")
+        (root / "etc/dpkg/dpkg.cfg.d/unsafe").write_text("force-unsafe-io\n")
+        (root / "etc/apt/apt.conf.d/yes").write_text('APT::Get::Assume-Yes "true"; APT::Install-Recommends "false";\n')
+        # This build's packages take the place of the static ones, which have the same files.
+        scratch_root.build_almanac(os.path.dirname(PROGRAMS["influxd-meta"]), root / "static/amd64", True)
+        shutil.copy(PROGRAMS["influxd"], root / "usr/local/bin/influxd")
+        enter = ["unshare", "--mount-proc", f"--root={root}"]
+        path = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin"}
+        proxies = {name: value for name, value in os.environ.items() if name.endswith("_proxy")}
+        prepare = Block("sha256sum static/amd64/*.deb >SHA256SUMS; useradd -m -u 4242 reader\n"
+                        "apt-get -q update; apt-get -q install curl")
+        with shell_blocks.shell({}) as shell:
+            shell.run([prepare, shell_blocks.extract(README, "Install")[0]], path | proxies, 600, enter)
+            follow_quick_start(self, shell, variables={**path, "HOME": "/home/reader"}, prefix=[
+                "unshare", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh",
+                *enter, "--setuid=4242", "--setgid=4242"])
+
+
+class Trial(unittest.TestCase):
+    def setUp(self):
+        self.shell = self.enterContext(shell_blocks.shell(PROGRAMS))
+
+    def run_commands(self, commands, **variables):
+        return self.shell.run([Block(commands)], variables)[0]
+
+    def assert_refused(self, arguments, status, text):
+        self.assertRegex(self.run_commands(f"almanac-trial {arguments} || echo $?"), rf"(?s){text}.*\n{status}\n$")
+
+    def test_keeps_its_points_through_restarts_and_ignores_the_callers_settings(self):
+        self.run_commands("almanac-trial start -net 127.0.9\n"
+                          "curl -fsS 127.0.9.1:28086/query -d 'q=CREATE DATABASE db'\n"
+                          "curl -fsS '127.0.9.1:28086/write?db=db&consistency=all' -d 'm v=1 1'",
+                          INFLUXDB_META_DIR="elsewhere", INFLUXD_CTL_BIND_TLS="true")
+        self.assertFalse((self.shell.directory / "elsewhere").exists())
+        self.assertRegex(self.run_commands("almanac-trial kill 2; almanac-trial status"),
+                         r"meta2 +down(?s:.*)data2 +down")
+        self.assertNotIn("down", self.run_commands("almanac-trial restart 2; almanac-trial status"))
+        self.assert_refused("kill 4", 2, "no host '4'")
+        self.assert_refused("start -data 3", 1, "has -data 2")
+        self.assertIn(",1]]", self.run_commands(
+            "almanac-trial stop; almanac-trial start\n"
+            "curl -fsS '127.0.9.2:28086/query?db=db' -d 'q=SELECT count(v) FROM m'"))
+        self.assertIn("data1/log", self.run_commands("almanac-trial logs 1; almanac-trial stop -wipe"))
+
+    def test_names_a_single_node_influxdb(self):
+        stock = Path(single_node.PROGRAMS, "influxd")
+        if not stock.exists():
+            self.skipTest("Debian's influxdb is missing: run scripts/setup test")
+        self.assert_refused(f"start -influxd {stock}", 1, "is a single-node InfluxDB, which cannot join a cluster")
+        self.assertFalse((self.shell.directory / FILES).exists())
+
+    def test_bad_input_changes_nothing(self):
+        self.assert_refused("start -influxd missing", 1, "cannot find missing.*chengshiwen/influxdb-cluster")
+        for arguments in ("start -data 6", "start -servers 2", "start -net 10.0.0", "start -dir", "kill",
+                          "stop 1", "up"):
+            self.assert_refused(arguments, 2, "see almanac-trial help")
+        self.assert_refused("status", 1, "there is no cluster")
+        with socket.create_server(("127.0.8.2", 28086)):
+            self.assert_refused("start -net 127.0.8", 1, "127.0.8.2:28086 is in use")
+        self.assertEqual(list(self.shell.directory.iterdir()), [])
+        (self.shell.directory / "mine").touch()
+        self.assert_refused("start -dir .", 1, "has other files")
+        self.run_commands("almanac-trial stop -wipe -dir .; test -e mine")
+
+    def test_a_failed_start_leaves_no_process(self):
+        self.assert_refused("start -net 127.0.7 -influxd false", 1, "data. has exited")
+        self.assertEqual(self.run_commands("almanac-trial status").count(" down "), 5)
 
 
 class Runner(unittest.TestCase):
@@ -85,14 +181,20 @@ class Runner(unittest.TestCase):
 
 
 def main():
-    shell_blocks.enter_private_network()
     parser = argparse.ArgumentParser()
     parser.add_argument("--bin", required=True, help="the directory of influxd-meta and influxd-ctl")
     parser.add_argument("--programs", nargs="+", help="tells the test plan which targets to build; not used here")
+    parser.add_argument("--packages", action="store_true", help="needs root, debootstrap and Debian's package sources")
     args, rest = parser.parse_known_args()
+    if not args.packages:
+        shell_blocks.enter_private_network()
+    elif reason := scratch_root.why_no_system():
+        print("skipped: " + reason)
+        sys.exit(77)
     PROGRAMS.update({name: os.path.join(args.bin, name) for name in ("influxd-meta", "influxd-ctl")})
     PROGRAMS["influxd"] = os.environ.get("ALMANAC_DATA_NODE") or os.path.join(args.bin, "almanac-fake-data-node")
-    unittest.main(argv=[sys.argv[0], "-v", *rest])
+    unittest.main(defaultTest=["FromPackages"] if args.packages else ["QuickStart", "Trial", "Runner"],
+                  argv=[sys.argv[0], "-v", *rest])
 
 
 if __name__ == "__main__":

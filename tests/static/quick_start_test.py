@@ -24,11 +24,12 @@ class QuickStart(unittest.TestCase):
         (tarball,) = shell_blocks.ROOT.glob("build/dist/static/amd64/*.tar.gz")
         run("tar", "-C", root / "opt", "--strip-components=1", "-xf", tarball)
         shutil.copy(node.path, root / "opt/bin/influxd")
-        enter = ["unshare", "--net", "sh", "-ec", 'ip link set lo up; exec chroot "$@"', "sh", str(root)]
+        enter = ["unshare", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh",
+                 "unshare", "--mount-proc", f"--root={root}"]
         with shell_blocks.shell({}) as shell:
             outputs = shell.run(shell_blocks.extract((shell_blocks.ROOT / "README.md").read_text(), "Quick start"),
-                                {"PATH": "/opt/bin:/usr/sbin:/usr/bin"}, prefix=enter)
-        self.assertRegex(outputs[-1], r"demo\s+month\s.*127\.0\.0\.1:8088")
+                                {"PATH": "/opt/bin:/usr/sbin:/usr/bin", "HOME": "/root"}, prefix=enter)
+        self.assertIn('Z",0.5]]', "".join(outputs))
 
 
 if __name__ == "__main__":
