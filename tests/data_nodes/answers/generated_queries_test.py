@@ -90,15 +90,16 @@ class Healthy(Case):
         self.check(gateway_kit.TWO_PLAIN)
 
 
-class Faults(Case):
+class FaultCase(Case):
     #: With a node's default pool, dead connections send writes to handoff long after a restart.
     sections = {**shipped_kit.SECTIONS, **gateway_kit.SLOW_HANDOFF}
 
     def is_ready(self, node):
-        """The manual tells load balancers to take no response for yes."""
-        if not self.have_servers_failed:
+        """Asks the first server that is open. The manual tells load balancers to take no response for yes."""
+        for server in [] if self.have_servers_failed else self.cluster.nodes:
             with contextlib.suppress(*CALL_ERRORS):
-                return pc.request(self.cluster.nodes[0].http, "GET", f"/data-ready?node={node.tcp}")[0] != 409
+                if (code := pc.request(server.http, "GET", f"/data-ready?node={node.tcp}")[0]) != 503:
+                    return code != 409
         return True
 
     def keep_asking(self, ending):
@@ -162,17 +163,12 @@ class Faults(Case):
             self.write_batch()
 
     def kill_node_then_leader(self, node):
-        """The next leader lets the node have clients until it has read the queues."""
         leader = self.cluster.leader()
-        for server in self.cluster.nodes:  # A server notices a restart only after its first call to the node.
-            server.get_json("/data-nodes?refresh=true")
-        with self.excusing([node]):
-            self.kill_node(node)
-            pc.wait_for("a verdict", lambda: node.gateway.metrics()["has_verdict"])
-            leader.kill()
-            self.cluster.leader(seconds=60)
-            leader.start()
-            self.wait_all_fit()
+        self.kill_node(node)
+        pc.wait_for("a verdict", lambda: node.gateway.metrics()["has_verdict"])
+        leader.kill()
+        self.cluster.leader(seconds=60)
+        leader.start()
 
     def kill_host(self, node):
         with self.without_gateway(node):
@@ -209,14 +205,11 @@ class Faults(Case):
         for server in self.cluster.nodes:
             server.start()
 
-    def check(self, layout):
+    def strike(self, layout, faults):
         self.begin(layout, 3)
         self.cluster.create_database("load", layout.replicas)
         self.cluster.let_the_leader_see()
         self.fault, self.have_servers_failed, self.excused_until = "", False, dict.fromkeys(self.nodes, 0.0)
-        faults = [self.kill_node, self.stop_node, self.kill_gateway, self.kill_host, self.freeze_node,
-                  self.freeze_gateway, self.freeze_servers, self.kill_servers, self.restart_gateway_at_once,
-                  self.kill_node_then_leader]
         order, ending = random.Random(harness.SEED), threading.Event()
         with shard_load.Load(self.nodes, "load", pause=0.2) as load, concurrent.futures.ThreadPoolExecutor() as pool:
             asking = pool.submit(self.keep_asking, ending)
@@ -237,6 +230,20 @@ class Faults(Case):
         self.assertGreater(len(load.acknowledged), 0)
         self.ask_everywhere(30)
         self.assert_none_wrong()
+
+
+class HundredKills(FaultCase):
+    def test_no_answer_is_wrong(self):
+        self.strike(gateway_kit.TWO_PLAIN,
+                    [self.restart_gateway_at_once, self.kill_gateway, self.kill_node_then_leader] * 34)
+
+
+class Faults(FaultCase):
+    def check(self, layout):
+        faults = [self.kill_node, self.stop_node, self.kill_gateway, self.kill_host, self.freeze_node,
+                  self.freeze_gateway, self.freeze_servers, self.kill_servers, self.restart_gateway_at_once,
+                  self.kill_node_then_leader]
+        self.strike(layout, faults)
 
     def test_two_replicas(self):
         self.check(gateway_kit.TWO_PLAIN)
