@@ -16,10 +16,6 @@ namespace {
 
 /// The least time between two rounds, unless verify-interval asks for less.
 constexpr std::chrono::seconds kBetweenRounds{1};
-/// The pause after updating the notes is this multiple of the time taken: about 5 % of a core.
-constexpr int kNotesShare = 20;
-/// What a leader has not committed when it dies, its successor has to find again.
-constexpr std::chrono::milliseconds kBetweenNotesMin{200};
 
 /// Counts the shards that have a finding, and whose listings have not changed since.
 std::size_t CountUnchangedFindings(const CensusReport& report) {
@@ -63,10 +59,7 @@ void Verifier::Tick() {
   }
   // Update the notes after every new listing: a shard lost before it is noted goes unnoticed.
   if (!notes_.IsDue()) return;
-  notes_.Start([this, state = term_] {
-    return std::clamp<Duration>(UpdateNotes(*state, /*needs_new_tally=*/true) * kNotesShare,
-                                kBetweenNotesMin, std::max<Duration>(tick_, kBetweenRounds));
-  });
+  notes_.Start([this, state = term_] { return UpdateNotes(*state, /*needs_new_tally=*/true); });
 }
 
 void Verifier::Stop() {

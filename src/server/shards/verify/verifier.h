@@ -116,7 +116,7 @@ class Verifier {
 
   static constexpr std::size_t kVerdictsPerEntry = 2000;
 
-  /// Returns the time that it has computed, without the wait for the log.
+  /// Returns the pause before the next call with `needs_new_tally`.
   Duration UpdateNotes(TermState& term, bool needs_new_tally);
   void Round(TermState& term);
   /// These run inside Round(), except that MarkFlaws() and UpdateNotes() also call Commit().

@@ -18,6 +18,20 @@
 namespace almanac::server {
 namespace {
 
+constexpr std::chrono::seconds kBetweenNotes{1};
+/// Replaces it while a debt may open or close, so that few such changes die with the leader.
+constexpr std::chrono::milliseconds kBetweenUrgentNotes{200};
+/// The pause after updating the notes is at least this multiple of the time taken: 5 % of a core.
+constexpr int kNotesShare = 20;
+
+Duration LeastPauseAfterNotes(const CensusReport& report) {
+  const auto may_be_owed = [](const DataNodeReport& node) {
+    return node.state == DataNodeState::kDown || node.is_catching_up;
+  };
+  const bool is_urgent = !report.absences.empty() || std::ranges::any_of(report.nodes, may_be_owed);
+  return is_urgent ? kBetweenUrgentNotes : kBetweenNotes;
+}
+
 bool IsSameFinding(const model::ShardVerdict* old, const model::ShardVerdict& now) {
   return old != nullptr && old->problem.empty() == now.problem.empty() &&
          (old->conflicts == 0) == (now.conflicts == 0) &&
@@ -197,18 +211,19 @@ Duration Verifier::UpdateNotes(TermState& term, bool needs_new_tally) {
   const std::lock_guard turn(term.noting);
   const Instant began = env_.clock.Now();
   const auto report = env_.report();
-  if (needs_new_tally && report->shards == term.noted_tally) return {};
+  const Duration pause = LeastPauseAfterNotes(*report);
+  if (needs_new_tally && report->shards == term.noted_tally) return pause;
   // The findings of an earlier term could overwrite what another leader has recorded since.
-  if (report->leads_since != term.leads_since) return {};
+  if (report->leads_since != term.leads_since) return kBetweenUrgentNotes;
   const auto cluster = env_.store.cluster();
-  if (cluster->feature_level() < model::NoteShards::kLevel) return {};
+  if (cluster->feature_level() < model::NoteShards::kLevel) return pause;
   const std::vector<model::Command> commands = LedgerCommands(*cluster, *report);
   term.noted_tally = commands.empty() ? report->shards : nullptr;
   const Duration took = env_.clock.Now() - began;
   for (const model::Command& command : commands) {
     if (term.stop.stop_requested() || !Commit(command)) break;
   }
-  return took;
+  return std::clamp<Duration>(took * kNotesShare, pause, std::max<Duration>(tick_, kBetweenNotes));
 }
 
 }  // namespace almanac::server
