@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/numbers.h"
+#include "base/planted.h"
 #include "model/conditions/evidence.h"
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
@@ -79,7 +80,7 @@ bool IsOwed(const model::Absence& record, ShardId shard) {
 
 bool HasUnrecordableReturn(const CensusReport& report, const DataNodeReport& node) {
   const std::optional<Instant> at = node.presence.returned_at;
-  return report.cluster->feature_level() < model::Absence::kLevel &&
+  return (report.cluster->feature_level() < model::Absence::kLevel || PLANTED(LateWriteIsDebt)) &&
          node.state != DataNodeState::kDown && at > report.taken_at - kCatchUpMax &&
          at < report.leads_since;
 }
@@ -123,6 +124,7 @@ class CatchUpWatch::Review {
 
   void Adopt() {
     record_ = committed_;
+    if (PLANTED(DebtDiesWithLeader)) record_.debts.clear();
     const Duration age = TimeSinceReturn(record_, report_.taken_at_wall);
     account_.returned_at = report_.leads_since;
     account_.held_since = report_.taken_at - std::clamp<Duration>(age, {}, kCatchUpMax);
@@ -228,6 +230,7 @@ class CatchUpWatch::Review {
       if (debt.shards.empty()) return true;
     }
     if (!CannotBeRead(*sender)) return false;
+    if (PLANTED(UnreadSenderOwesNothing)) return true;
     debt.shards = UnequalShards(debt);
     if (!debt.shards.empty()) node_.silent_senders.push_back(sender->node.tcp_address);
     return debt.shards.empty();

@@ -82,6 +82,13 @@ constexpr Bug kBugs[] = {
     {"StrayHidesLoss", "a shard with a stray copy is never lost", 0, "Absences.LostShardsAtRandom"},
     {"FirstListingProvesNothing", "a new leader overlooks a copy that has failed to open", 0,
      "Absences.LossesAtRandom"},
+    // The record of absences.
+    {"DebtDiesWithLeader", "a new leader forgets what a returned node is owed", 0,
+     "Absences.LeadersAtRandom"},
+    {"UnreadSenderOwesNothing", "a sender that cannot be read counts as having no queue", 0,
+     "Absences.LeadersAtRandom"},
+    {"LateWriteIsDebt", "a new leader takes any queue for a node that once restarted for a debt", 0,
+     "Absences.LeadersAtRandom"},
     // Engine adapter.
     {"PendingForgottenOnStepDown", "a deposed leader does not fail pending requests", 0,
      "All/RaftTraps.DoNotCloseWithGuards/LeadershipLostWhileCommandsWait"},

@@ -61,7 +61,7 @@ class OwedChecker {
       }
       if (readiness.gets_clients()) history.admitted_at = now();
       if (HasLedFor(kRecording, std::max(history.changed_at, history.admitted_at)))
-        history.is_seen = true;
+        history.seen_at = history.seen_at.value_or(now());
       if (IsFitFor(host, {}) && !readiness.gets_clients()) {
         world_.Violation(host.name() + " is owed nothing, but " + history.readiness);
       }
@@ -87,7 +87,8 @@ class OwedChecker {
     Instant admitted_at{};  ///< When it last got clients.
     bool is_away = false;
     bool has_restarted = false;
-    bool is_seen = false;  ///< One leader has had the time to notice its last absence.
+    std::optional<Instant>
+        seen_at{};  ///< When one leader had had the time to notice its last absence.
     /// It has been owed nothing for kRecovery, while a leader could read every queue. Only its own
     /// next absence ends that.
     bool is_fit = false;
@@ -116,7 +117,7 @@ class OwedChecker {
       History& history = hosts_[&host];
       if (history.is_away ? HasLedFor(kUnnoticedAbsence, history.changed_at)
                           : history.has_restarted && HasLedFor(kNewLeader, history.changed_at)) {
-        history.is_seen = true;
+        history.seen_at = history.seen_at.value_or(now());
       }
       const bool is_awaited = std::ranges::any_of(
           cluster_.shards, [&](const auto& each) { return IsOwed(host, each.first); });
@@ -158,8 +159,10 @@ class OwedChecker {
   }
   [[nodiscard]] const char* LimitOfReads(const Host& host, ShardId id) {
     if (now() > hosts_[&host].changed_at + kOverdueAfter - seconds(1)) return "overdue";
-    if (!hosts_[&host].has_restarted && now() < hosts_[&host].left_at + kUnnoticedAbsence) {
-      return "the gateway's verdict is not overdue yet";
+    const History& history = hosts_[&host];
+    if (!history.has_restarted && history.changed_at < history.left_at + kUnnoticedAbsence &&
+        history.seen_at > now() - kNewLeader) {
+      return "a short outage leaves the gateway its old verdict";
     }
     if (host.has_spent_its_wait() && !IsLeaderSettled()) return "the gateway has no verdict";
     const auto is_fit = [&](const Host* other) { return IsFitFor(*other, id); };
@@ -167,7 +170,7 @@ class OwedChecker {
   }
 
   void Judge(const Host& host, ShardId id, const std::string& use, const char* limit) {
-    if (!hosts_[&host].is_seen) limit = "no leader has had the time to see the absence";
+    if (!hosts_[&host].seen_at) limit = "no leader has had the time to see the absence";
     if (limit != nullptr) {
       ++counts_[std::string("limit: ") + limit];
     } else {
