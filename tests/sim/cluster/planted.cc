@@ -44,7 +44,7 @@ constexpr Bug kBugs[] = {
     {"SnapshotWithoutSessions", "a snapshot omits the ids of applied commands", 1},
     // Leases.
     {"ClusterTimeFromWallClock", "leases expire by the leader's wall clock", 1},
-    {"LeaseTakenAway", "a held lease is granted to another node", 48},
+    {"LeaseTakenAway", "a held lease is granted to another node", 4},
     {"LeaseNeverRenewed", "lease renewals are acknowledged but not logged", 1},
     {"TokenHandedOn", "a new lease holder gets the previous fencing token", 1},
     // Membership.
@@ -101,7 +101,7 @@ constexpr Bug kBugs[] = {
     {"TornFrameTakenAsWhole", "a partly written log frame is accepted", 0,
      "LogPower.WhatWasAcknowledgedSurvivesACutAtEveryOperation"},
     {"SnapshotNotSynced", "a snapshot is renamed before it is synced", 1},
-    {"CompactedWithoutSnapshot", "the log is compacted after a failed snapshot", 40},
+    {"CompactedWithoutSnapshot", "the log is compacted after a failed snapshot", 5},
 };
 
 }  // namespace

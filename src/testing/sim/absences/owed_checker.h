@@ -20,7 +20,7 @@ namespace almanac::testing::sim::absences {
 /// A node that has been catching up for this long is `overdue`.
 inline constexpr std::chrono::minutes kOverdueAfter{10};
 
-/// A leader that has barred a returned node for this long has had the time to commit why.
+/// A leader that has barred a node for this long has had the time to commit why.
 inline constexpr seconds kRecording{2};
 
 class OwedChecker {
@@ -53,7 +53,6 @@ class OwedChecker {
   void Check() {
     UpdateHistories();
     for (Host& host : cluster_.hosts) {
-      if (!host.answers()) continue;
       const auto readiness = cluster_.ReadinessOf(host);
       History& history = hosts_[&host];
       if (std::exchange(history.readiness, Name(readiness)) != Name(readiness)) {
@@ -62,6 +61,7 @@ class OwedChecker {
       if (readiness.gets_clients()) history.admitted_at = now();
       if (HasLedFor(kRecording, std::max(history.changed_at, history.admitted_at)))
         history.seen_at = history.seen_at.value_or(now());
+      if (!host.answers()) continue;
       if (IsFitFor(host, {}) && !readiness.gets_clients()) {
         world_.Violation(host.name() + " is owed nothing, but " + history.readiness);
       }
