@@ -49,10 +49,24 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
       losses_(config.auto_refill, {job_store_, census_, effects.nodes, effects.disks, effects.clock,
                                    effects.random, effects.stop}),
       verdicts_(effects.store, census_, effects.clock),
-      observer_(effects.store, census_, effects.background, effects.clock) {}
+      observer_(effects.store, census_, effects.background, effects.clock),
+      first_report_(effects.background, effects.clock) {}
+
+// A round of the census waits seconds for a silent node. Only a report of the present term is
+// committed, so a leader that waited for that round could die with an absence that it has seen.
+void Supervisor::PublishFirstReport() {
+  const auto term = terms_.current();
+  const auto report = census_.report();
+  if (!term || report->nodes.empty() || report->leads_since == term->began_at()) return;
+  first_report_.Start([this] {
+    census_.Publish();
+    return Duration::zero();
+  });
+}
 
 void Supervisor::Tick() {
   census_.Tick();
+  PublishFirstReport();
   jobs_.Tick();
   verifier_.Tick();
   deletes_.Tick();

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "base/os/periodic_task.h"
 #include "config/config.h"
 #include "server/census/census.h"
 #include "server/gateways/verdict_desk.h"
@@ -71,6 +72,8 @@ class Supervisor {
   void Stop();
 
  private:
+  void PublishFirstReport();
+
   store::TermWatch terms_;
   server::ReplicatedJobStore job_store_;
   server::JobDriver jobs_;
@@ -80,6 +83,7 @@ class Supervisor {
   server::ReturnWatch losses_;
   server::VerdictDesk verdicts_;
   server::Observer observer_;
+  PeriodicTask first_report_;
 };
 
 }  // namespace almanac::apps

@@ -175,7 +175,7 @@ class Server final : public datanode::NodeCalls {
   Replica replica_;
   datanode::NodeObserver observer_;
   Copies copies_;
-  WorkerPool background_{"worker", 1, 1};
+  WorkerPool background_{"worker", 2, 2};
   apps::Supervisor supervisor_;
 };
 
