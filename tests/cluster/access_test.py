@@ -167,7 +167,7 @@ class Tool(WithCluster):
         self.assertIn("own routes only", self.ctl("user", "grant", "ann", "Monitor", "-cluster-wide").stderr)
         self.ctl("role", "create", "writers", "ReadData", "WriteData", "-database", "db")
         self.ctl("role", "add-users", "writers", "ann")
-        self.assertEqual(self.ctl("role", "revoke", "writers", "ReadData", "-database", "db").stdout,
+        self.assertEqual(self.ctl("role", "revoke", "writers", "ReadData", "-db", "db").stdout,
                          "Revoked the permissions from role writers (database db)\n")
         self.assertEqual(grants(self.node, "ann"), (False, {"db": 2}))
         self.assertRegex(self.ctl("user", "list").stdout, r"\nann +writers +cluster-wide: Monitor\n")
@@ -180,9 +180,12 @@ class Tool(WithCluster):
         self.assertIn("user not found", self.ctl("user", "show", "ann", status=1).stderr)
 
     def test_mistakes(self):
-        for words, text in ((("grant", "root", "ReadData"), "either -database"),
-                            (("grant", "root", "ReadData", "-database", ""), "either -database"),
-                            (("create", "x", "typed-secret"), "unknown permission"),
+        for words, text in ((("grant", "root", "ReadData"), "either -db"),
+                            (("grant", "root", "ReadData", "-database", ""), "either -db"),
+                            (("create", "x", "typed-secret"), "word 1 after the user's name is not a permission"),
+                            (("grant", "x", "Read", "-db", "db"), 'unknown permission "Read"'),
+                            (("grant", "x", "ReadData", "-dbb", "db"), "without a value: -dbb"),
+                            (("passwd", "x", "-password=typed-secret"), "without a value: -password\n"),
                             (("passwd", "x", "typed-secret"), "too many arguments"),
                             (("delete", "x\udcff"), "valid UTF-8"),
                             (("delete",), "name is required"), (("promote", "x"), "unknown action")):

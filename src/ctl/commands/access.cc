@@ -58,6 +58,14 @@ std::string AccessSuggestion(std::string_view typed, const std::vector<std::stri
   return suggestion.empty() ? "" : "; " + suggestion;
 }
 
+/// The flag in `word`, without its value; empty unless the word is spelled like a flag.
+std::string AccessFlagIn(std::string_view word) {
+  const std::string_view name = word.substr(0, word.find('='));
+  const bool is_flag = name.starts_with('-') &&
+                       name.find_first_not_of("-abcdefghijklmnopqrstuvwxyz") == std::string::npos;
+  return is_flag ? std::string(name) : "";
+}
+
 /// One run of either command.
 class AccessRun {
  public:
@@ -79,13 +87,19 @@ class AccessRun {
     const std::size_t taken = std::min<std::size_t>(word == "list" ? 1 : 2, arguments.size());
     const Arguments operands(arguments.begin() + static_cast<std::ptrdiff_t>(taken),
                              arguments.end());
+    if (!is_change || verb->operands != AccessOperands::kUsers) {
+      for (const std::string& operand : operands) {
+        const std::string flag = AccessFlagIn(operand);
+        if (!flag.empty()) return Misuse("unknown flag, or one without a value: " + flag);
+      }
+    }
     // They are not repeated in the error: a password typed here must not reach a log.
     if (!operands.empty() && (!is_change || verb->operands == AccessOperands::kNone)) {
       return Misuse("too many arguments for " + word);
     }
     const bool names_permissions = !operands.empty() && verb->operands != AccessOperands::kUsers;
     if (!names_permissions && (flags_.cluster_wide || !flags_.database.empty())) {
-      return Misuse("-database and -cluster-wide need a permission to apply to");
+      return Misuse("-db and -cluster-wide need a permission to apply to");
     }
     if (flags_.as_admin && (word != "create" || names_permissions)) {
       return Misuse("-as-admin applies only to create, without permissions");
@@ -115,7 +129,7 @@ class AccessRun {
     return NewError(Failed(invocation_, refusal, std::move(next)).value());
   }
 
-  /// Whether the server lists its databases, and the one that -database names is not among them.
+  /// Whether the server lists its databases, and the one that -db names is not among them.
   bool IsDatabaseMissing() {
     if (flags_.database.empty()) return false;
     const auto body = invocation_.Get(kCluster, "/placement");
@@ -149,22 +163,35 @@ class AccessRun {
     return {};
   }
 
+  /// After `user create NAME`, the word may be a password, so the error gives only its position.
+  [[nodiscard]] CommandError UnknownPermission(const AccessVerb& verb, const std::string& word,
+                                               std::size_t position) const {
+    const std::string suggestion =
+        AccessSuggestion(word, model::PermissionNames(model::kAllPermissions));
+    const std::string choices =
+        "use all, or any of " + model::PermissionList(model::kAllPermissions);
+    if (kind_ != "user" || verb.word != "create") {
+      return {true, "unknown permission \"" + word + "\"" + suggestion, choices};
+    }
+    return {true,
+            "word " + std::to_string(position) + " after the user's name is not a permission" +
+                suggestion,
+            "give a password at the prompt or with -new-pwd-file; as a permission, " + choices};
+  }
+
   /// The scope must be explicit, so that an empty shell variable cannot widen a grant.
-  CommandResult AddPermissions(const Arguments& names, boost::json::object& subject) const {
+  CommandResult AddPermissions(const AccessVerb& verb, const Arguments& names,
+                               boost::json::object& subject) const {
     if (names.empty()) return Misuse("name at least one permission");
     model::PermissionBits bits = 0;
-    for (const std::string& name : names) {
-      const std::optional<model::Permission> permission = model::ParsePermission(name);
-      if (!permission && name != "all") {
-        return NewError({true,
-                         "unknown permission" +
-                             AccessSuggestion(name, model::PermissionNames(model::kAllPermissions)),
-                         "use all, or any of " + model::PermissionList(model::kAllPermissions)});
-      }
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      const std::optional<model::Permission> permission = model::ParsePermission(names[i]);
+      if (!permission && names[i] != "all")
+        return NewError(UnknownPermission(verb, names[i], i + 1));
       bits |= permission ? model::BitOf(*permission) : model::kAllPermissions;
     }
     if (flags_.cluster_wide != flags_.database.empty()) {
-      return Misuse("give either -database <name> or -cluster-wide");
+      return Misuse("give either -db <name> or -cluster-wide");
     }
     boost::json::array& list =
         subject["permissions"].emplace_object()[flags_.database].emplace_array();
@@ -183,7 +210,7 @@ class AccessRun {
       return {};
     }
     const bool needs_permissions = verb.operands == AccessOperands::kPermissions;
-    return needs_permissions || !operands.empty() ? AddPermissions(operands, subject)
+    return needs_permissions || !operands.empty() ? AddPermissions(verb, operands, subject)
                                                   : CommandResult();
   }
 
@@ -250,10 +277,10 @@ CommandResult ManageRoles(Invocation& invocation, const CommandFlags& flags,
 }
 
 FlagTable<CommandFlags> ScopeFlags() {
-  return {
-      {"database", "name", "the database that the permissions apply to", &CommandFlags::database},
-      {"cluster-wide", "", "apply the permissions to the cluster and to every database",
-       &CommandFlags::cluster_wide}};
+  return {{"db", "name", "the database that the permissions apply to", &CommandFlags::database},
+          {"database", "name", "the same as -db", &CommandFlags::database},
+          {"cluster-wide", "", "apply the permissions to the cluster and to every database",
+           &CommandFlags::cluster_wide}};
 }
 
 }  // namespace
