@@ -18,6 +18,53 @@ constexpr auto kRepairChoices = std::to_array<std::string_view>(
      "  Use rebalance after you add a data node or change a replication factor.",
      "  Use strays when a data node holds copies of shards that it does not own."});
 
+/// Each begins with the name of the command whose help shows it.
+constexpr auto kCommandExamples = std::to_array<std::string_view>({
+    "add-data data3:8088",
+    "add-meta meta3:8091",
+    "backup -keep 7 /var/backups/influxdb",
+    "backup -verify /var/backups/influxdb",
+    "check-config /etc/influxdb/influxdb-meta.conf",
+    "copy-shard data1:8088 data3:8088 12",
+    "drain data3:8088 -wait 2h",
+    "entropy show",
+    "entropy repair 12 -wait 1h",
+    "events -db telegraf -since 24h",
+    "give-up-shards -dry-run 12 13",
+    "heal -dry-run",
+    "heal -y -wait 2h",
+    "health -bind meta2:8091",
+    "jobs show 7 -wait 2h",
+    "jobs cancel 7",
+    "maintenance start data1:8088 -for 4h",
+    "maintenance end data1:8088",
+    "move-shard data1:8088 data3:8088 12 -wait 1h",
+    R"(node-labels set -nodeid 4 -labels '{"capacity":"2TiB"}')",
+    "placement together",
+    "placement spread -db telegraf",
+    "rebalance -dry-run",
+    "rebalance -y -wait 2h",
+    "remove-data -dry-run data3:8088",
+    "remove-meta meta3:8091",
+    "remove-meta -force -tcpAddr meta3:8089 meta3:8091",
+    "remove-shard data1:8088 12",
+    "restore -list /var/backups/influxdb",
+    "restore -db telegraf -newdb restored /var/backups/influxdb",
+    "role create readers ReadData -db telegraf",
+    "role add-users readers bob",
+    "show -v",
+    "show-shards -m",
+    "show-shards -db telegraf",
+    "status -bind meta1:8091,meta2:8091,meta3:8091",
+    "strays merge data3:8088 12 -wait 1h",
+    "transfer-leader meta2:8091",
+    "truncate-shards -dry-run",
+    "update-data data1:8088 data9:8088",
+    "usage -db telegraf",
+    "user create bob",
+    "user grant bob ReadData WriteData -db telegraf",
+});
+
 /// Where the descriptions begin, and where they begin on a terminal below kWideHelpWidth.
 constexpr std::size_t kHelpColumn = 48;
 constexpr std::size_t kNarrowHelpColumn = 28;
@@ -44,6 +91,16 @@ void PrintFlags(const FlagTable<Values>& table, std::ostream& out) {
     std::string term = "-" + std::string(flag.name);
     if (!flag.value.empty()) term += " <" + std::string(flag.value) + ">";
     PrintHelpLine(term, flag.help, out);
+  }
+}
+
+/// The lines are not wrapped, so that they can be copied.
+void PrintExamples(const Command& command, const std::string& program, std::ostream& out) {
+  std::string_view heading = "\nExamples:\n\n";
+  for (const std::string_view example : kCommandExamples) {
+    if (example.substr(0, example.find(' ')) != command.name) continue;
+    out << heading << "  " << program << " " << example << "\n";
+    heading = "";
   }
 }
 
@@ -108,6 +165,7 @@ void PrintCommandUsage(const Command& command, const Environment& environment, s
   out << "\n";
   PrintFitted("  " + std::string(command.summary), out);
   if (!command.flags.empty()) PrintFlags(command.flags, out);
+  PrintExamples(command, environment.program, out);
 }
 
 }  // namespace almanac::ctl

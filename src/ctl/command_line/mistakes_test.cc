@@ -6,6 +6,7 @@
 // Layer: ctl (test).
 #include <algorithm>
 #include <atomic>
+#include <iterator>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -220,6 +221,31 @@ TEST(CtlHelp, AboutOneCommandShowsItsFlags) {
   EXPECT_EQ(ran.status, 0);
   EXPECT_THAT(ran.out, StartsWith("Usage: influxd-ctl copy-shard "));
   EXPECT_THAT(ran.out, HasSubstr("-dry-run"));
+}
+
+// The examples name hosts, so they are parsed and never run.
+TEST(CtlHelp, CommonCommandsHaveExamplesThatParse) {
+  std::vector<std::string_view> with_examples;
+  for (const Command& command : Commands()) {
+    std::istringstream help(Call("influxd-ctl", {"help", std::string(command.name)}).out);
+    for (std::string line; std::getline(help, line);) {
+      if (!line.starts_with("  influxd-ctl ")) continue;
+      SCOPED_TRACE(line);
+      with_examples.push_back(command.name);
+      std::istringstream text(line);
+      const Arguments words = OrderFlags({std::next(std::istream_iterator<std::string>(text)), {}});
+      GlobalFlags global;
+      CommandFlags own;
+      std::size_t at = 0;
+      ASSERT_TRUE(Declare(GlobalFlagTable(), &global).Parse(words, &at));
+      ASSERT_EQ(words.at(at++), command.name);
+      ASSERT_TRUE(Declare(command.flags, &own).Parse(words, &at));
+      for (; at < words.size(); ++at) EXPECT_FALSE(words[at].starts_with('-'));
+    }
+  }
+  EXPECT_THAT(with_examples,
+              ::testing::IsSupersetOf({"status", "show", "heal", "rebalance", "drain", "backup",
+                                       "restore", "maintenance", "remove-meta", "user", "role"}));
 }
 
 TEST(CtlCredentials, ImplyTheAuthTypeUnlessItIsGiven) {

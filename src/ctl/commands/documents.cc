@@ -37,7 +37,8 @@ CommandResult PrintManual(Invocation& invocation, const CommandFlags& /*flags*/,
          "nodes of a cluster\n.SH SYNOPSIS\n.B influxd\\-ctl\n[\\fIflags\\fR] \\fIcommand\\fR "
          "[\\fIcommand flags\\fR] [\\fIarguments\\fR]\n.SH DESCRIPTION\nSends requests to one meta "
          "node over HTTP. Write a flag as \\-x or \\-\\-x, followed by its value or by \"=\" and "
-         "its value. Put a command's flags before its arguments. When called as influxd_ctl, it "
+         "its value. Flags may follow the arguments, except that the commands of "
+         "chengshiwen/influxdb-cluster take their own flags first. When called as influxd_ctl, it "
          "uses a server's admin service. With \\-o json, a result is one line on standard output, "
          "and an error is one line {\"error\": {\"command\", \"cause\", \"node\", \"status\", "
          "\"next\"}} on standard error; errors in flags are printed as text.\n.SH FLAGS\n";
