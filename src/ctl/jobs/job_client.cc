@@ -124,8 +124,9 @@ bool JobClient::IsUploadingTo(NodeId node) {
 JsonReply JobClient::Await(const Watch& watch) {
   const Environment& environment = invocation_.environment();
   const std::string id = std::to_string(watch.job);
-  const InterruptNote note(invocation_, "job " + id + " continues; to stop it, run: " +
-                                            invocation_.RunHere("jobs cancel " + id));
+  const std::string stop = stop_command_.empty() ? "jobs cancel " + id : stop_command_;
+  const InterruptNote note(
+      invocation_, "job " + id + " continues; to stop it, run: " + invocation_.RunHere(stop));
   ProgressReport report(invocation_, {.uses_stderr = watch.uses_stderr, .first_line_after = {}});
   Question question{"GET", kCluster, "/jobs?id=" + id + "&" + watch.query,
                     {},    200,      kJobPollTimeout};

@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <boost/json.hpp>
 
@@ -78,8 +79,12 @@ class JobClient {
   };
   [[nodiscard]] JsonReply Await(const Watch& watch);
 
+  /// The command that an interrupted Await() advises in place of `jobs cancel`.
+  void set_stop_command(std::string command) { stop_command_ = std::move(command); }
+
  private:
   Invocation& invocation_;
+  std::string stop_command_;
 };
 
 }  // namespace almanac::ctl

@@ -127,10 +127,12 @@ CommandResult RunDrain(JobClient& client, const CommandFlags& flags, const Argum
                      .form = {{"node", node}},
                      .nothing_to_do = "Nothing to move",
                      .other_effect = "Give " + node + " no new shards"};
+  // After `jobs cancel`, the node would stay draining, and so get no clients.
+  const std::string undo = "drain " + ShellWord(node) + " -cancel";
+  client.set_stop_command(undo);
   if (!flags.dry_run) {
     request.step_after_refusals =
-        node + " gets no new shards; to undo that, run: " +
-        client.invocation().RunHere("drain " + ShellWord(node) + " -cancel");
+        node + " gets no new shards; to undo that, run: " + client.invocation().RunHere(undo);
   }
   CommandResult drained = RunJobRequest(client, flags, request);
   if (!drained || flags.dry_run || flags.wait == Duration::zero()) return drained;

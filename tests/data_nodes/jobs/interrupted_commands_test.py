@@ -46,6 +46,16 @@ class Interrupts(job_kit.JobCase):
                          r"^interrupted; job 1 continues; to stop it, run: .* jobs cancel 1\n\Z")
         pc.wait_for("the node is removed", lambda: leaving.tcp not in self.cluster.must("show"), 120, 0.2)
 
+    def test_ctrl_c_during_a_drain_advises_the_command_that_also_ends_the_draining(self) -> None:
+        (leaving,) = self.begin(keys=job_kit.SLOW)
+        leaving.write(job_kit.DATABASE, job_kit.bulk())
+        self.add()
+        node = leaving.tcp
+        tool = self.spawn("drain", node, "-y", "-wait", "1m")
+        assert tool.stdout is not None
+        next(line for line in tool.stdout if line.startswith("Job 1:"))
+        self.assertRegex(self.interrupt(tool), rf"job 1 continues; to stop it, run: .* drain {node} -cancel\n\Z")
+
     def test_a_cancellation_after_the_disowning_keeps_the_node(self) -> None:
         leaving, tool = self.begin_removal()
         pc.wait_for("the shard is disowned", lambda: leaving not in self.owners(), 120, 0.02)
