@@ -47,6 +47,7 @@ class Hosts:
 
     def cut_power(self, node):
         """Stopped processes close no connection."""
+        print(f"{time.time():.3f} {node.name} loses power", flush=True)
         self.dead |= {node, self.server_of(node)}
         for process in (self.server_of(node), node, node.gateway):
             process.pause()
@@ -57,6 +58,7 @@ class Hosts:
         self.server_of(node).start()
         node.start()
         self.dead -= {node, self.server_of(node)}
+        print(f"{time.time():.3f} {node.name} is back", flush=True)
 
     def readiness(self, node):
         """The reason of any server that responds, or None if it refuses the node."""
@@ -98,6 +100,7 @@ class LeaderChanges(Hosts, unittest.TestCase):
         sender.write(DATABASE, lines(range(self.written, self.written + 100)))
         self.written += 100
         node.start()
+        print(f"{time.time():.3f} {node.name} has returned", flush=True)
 
     def ask(self, node, ending):
         while not ending.wait(0.03):
@@ -113,7 +116,8 @@ class LeaderChanges(Hosts, unittest.TestCase):
             if found == self.written:
                 self.tally["exact"] += 1
             elif node not in self.dead:
-                self.wrong.append(f"{time.strftime('%X')} {node.name} counts {found!r} of {self.written}; {reason}")
+                self.wrong.append(f"{time.time():.3f} {node.name} counts {found!r} of {self.written}; {reason}")
+                self.cluster.own_root = False  # A wrong answer may not recur, so keep the logs.
 
     @contextlib.contextmanager
     def counting(self):
@@ -127,7 +131,7 @@ class LeaderChanges(Hosts, unittest.TestCase):
             ending.set()
             for client in clients:
                 client.join()
-        self.assertEqual(self.wrong[:10], [])
+        self.assertFalse(self.wrong[:10], f"the cluster's files stay in {self.cluster.root}")
         self.assertGreater(self.tally["exact"], 0)
 
     def assert_x_is_owed(self):

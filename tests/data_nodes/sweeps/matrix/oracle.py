@@ -71,7 +71,7 @@ def lost_or_revived(world: World, database: str, is_given_up: bool) -> str:
     """The final check, without clients. If the operator has given up a copy, one copy of each point is enough."""
     book = world.ledgers[database]
     stored = set().union(*(points for copies in copies_of(world, database).values() for points in copies.values()))
-    # docs/guarantees.md: an old copy is used if no owner is left on its current disk.
+    # docs/known_limits.md: an old copy is used if no owner is left on its current disk.
     has_only_old_copy = is_given_up and database in world.exposed & world.rolled_back
     if not has_only_old_copy and (revived := {point for point in stored if point[0] in book.deleted}):
         return f"{describe(revived)} of {database} have come back"

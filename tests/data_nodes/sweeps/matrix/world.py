@@ -73,7 +73,7 @@ class World:
         self.exposed: set[str] = set()
         #: Databases of which a node has mounted an old volume.
         self.rolled_back: set[str] = set()
-        #: Databases whose queries can reach an owner that hangs or lacks points, as docs/guarantees.md says.
+        #: Databases whose queries can reach an owner that hangs or lacks points, as docs/known_limits.md says.
         self.misread: set[str] = set()
         #: Commands that give up points, and that the operator accepts as advice.
         self.consents: set[str] = set()
