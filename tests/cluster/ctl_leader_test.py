@@ -164,6 +164,15 @@ class TwoClusters(unittest.TestCase):
         self.assertNotEqual(self.cluster.ctl("status", bind=self.all).returncode, 3)
         self.must("backup", "-strategy", "only-meta", backup)
 
+    def test_an_empty_cluster_beside_one_that_is_down_is_not_ok_and_gets_no_backup(self):
+        self.must("add-meta", self.first.http, bind=self.first.http)
+        for server in self.rest:
+            server.kill()
+        for bind in (self.all, listing(reversed(self.cluster.nodes))):
+            for words, status in ((["status"], 3), (["backup", os.path.join(self.cluster.root, "backup")], 1)):
+                self.assertEqual(self.cluster.ctl(*words, bind=bind).returncode, status)
+        self.assertEqual(self.cluster.ctl("show", bind=self.all).returncode, 0)
+
     def test_silent_strangers_get_only_one_anonymous_ping(self) -> None:
         silent = [self.enterContext(socket.create_server(("127.0.0.1", 0))) for _ in range(25)]
         addresses = [f"127.0.0.1:{each.getsockname()[1]}" for each in silent]

@@ -57,27 +57,34 @@ bool HasListedLeader(Invocation& invocation, const ListedServer& server) {
   return invocation.Send(question).has_value();
 }
 
-/// The listed servers that are no members of the chosen cluster, without those that are silent.
+/// The listed servers that are no members of the chosen cluster. If most listed servers are silent
+/// and no members, they may be the real cluster, so one of them becomes the `leaderless_stranger`.
 std::vector<ListedServer> ProbeStrangers(Invocation& invocation,
                                          const std::vector<ListedServer>& probed,
                                          ClusterRoute* route) {
   std::vector<ListedServer> strangers;
   std::vector<std::string> unprobed;
+  std::vector<std::string> silent;
   for (const std::string& address : route->listed) {
     if (std::ranges::count(route->members, address) > 0) continue;
     const auto known = std::ranges::find(probed, address, &ListedServer::address);
     if (known == probed.end()) {
       unprobed.push_back(address);
+    } else if (known->rank == ChoiceRank::kUnusable) {
+      silent.push_back(address);
     } else {
       strangers.push_back(*known);
     }
   }
   const auto pongs = invocation.Ping(unprobed, kStrangerTimeout);
   for (std::size_t i = 0; i < unprobed.size(); ++i) {
-    if (pongs[i] && GroupIn(pongs[i]->headers) != route->group) {
+    if (!pongs[i]) {
+      silent.push_back(unprobed[i]);
+    } else if (GroupIn(pongs[i]->headers) != route->group) {
       strangers.push_back(ProbeListed(invocation, unprobed[i], route));
     }
   }
+  if (2 * silent.size() > route->listed.size()) route->leaderless_stranger = silent.front();
   return strangers;
 }
 
@@ -127,7 +134,7 @@ CommandResult RefuseEmptyCluster(const Invocation& invocation) {
   return NewError(
       {false,
        "-bind lists two clusters: that of " + invocation.flags().bind +
-           " has no data node, and that of " + stranger + " has no leader",
+           " has no data node, and that of " + stranger + " has no leader or is down",
        "run: " + invocation.Run(stranger, "status") + "; then see docs/tool.md#two-clusters"});
 }
 
