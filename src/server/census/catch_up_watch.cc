@@ -158,6 +158,7 @@ class CatchUpWatch::Review {
     const bool flaps =
         account_.has_seen_return && report_.taken_at - account_.returned_at < kSteadyAfter;
     account_.flaps = flaps ? account_.flaps + 1 : 0;
+    if (!flaps) account_.flaps_since = report_.taken_at;
     // Followers tell two absences apart by this time.
     record_ = {id_, WallNow() + (WallNow() == record_.left_at ? 1 : 0), 0, 0, record_.debts};
     account_.backlogs.clear();
@@ -289,27 +290,32 @@ class CatchUpWatch::Review {
     return !has_points || (is_clean && report_.HashOfListings(shard) == verdict->listings);
   }
 
+  /// Whether the committed record is left as it is, because it also covers the next absence.
+  [[nodiscard]] bool IsFlapping() const {
+    const auto is_named = [&](const model::Debt& debt) {
+      return std::ranges::count(committed_.debts, debt.sender, &model::Debt::sender) > 0;
+    };
+    return account_.flaps >= kFlapsRecorded && committed_.is_away() &&
+           (record_.is_away() || report_.taken_at - account_.returned_at < kSteadyAfter) &&
+           std::ranges::all_of(record_.debts, is_named);
+  }
+
   void Describe() {
     if (HasReading(node_) || CannotBeRead(node_)) account_.awaits_own_reading = false;
-    node_.awaits_queues = account_.awaits_own_reading;
+    const bool is_flapping = IsFlapping() && !committed_.debts.empty();
+    node_.awaits_queues = account_.awaits_own_reading || is_flapping;
     for (const model::Debt& debt : record_.debts) {
       node_.awaits_queues = node_.awaits_queues || debt.shards.empty();
       node_.behind.insert(debt.shards.begin(), debt.shards.end());
     }
     node_.is_catching_up = node_.awaits_queues || !node_.behind.empty();
     node_.owed_since = record_.is_away() ? report_.taken_at : account_.held_since;
+    if (is_flapping) node_.owed_since = account_.flaps_since;
   }
 
   [[nodiscard]] bool IsCommitDue() const {
     if (cluster_.feature_level() < model::Absence::kLevel || record_.left_at == 0) return false;
-    const auto is_named = [&](const model::Debt& debt) {
-      return std::ranges::count(committed_.debts, debt.sender, &model::Debt::sender) > 0;
-    };
-    if (account_.flaps >= kFlapsRecorded && committed_.is_away() &&
-        (record_.is_away() || report_.taken_at - account_.returned_at < kSteadyAfter) &&
-        std::ranges::all_of(record_.debts, is_named)) {
-      return false;
-    }
+    if (IsFlapping()) return false;
     model::Absence coarse = record_;
     for (model::Debt& debt : coarse.debts) {
       const auto old = std::ranges::find(committed_.debts, debt.sender, &model::Debt::sender);

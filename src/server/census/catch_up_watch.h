@@ -27,9 +27,10 @@ namespace almanac::server {
 /// cannot wait forever. The status continues to warn about the node.
 inline constexpr std::chrono::minutes kCatchUpMax{10};
 /// A node that leaves again within this time of its return is flapping. After kFlapsRecorded such
-/// absences in a row, its record stays "away" until it has been back for this time.
-inline constexpr std::chrono::seconds kSteadyAfter{10};
-inline constexpr int kFlapsRecorded = 2;
+/// absences in a row, its record stays "away", and it counts as catching up, until it has been back
+/// for this time.
+inline constexpr std::chrono::seconds kSteadyAfter{5};
+inline constexpr int kFlapsRecorded = 3;
 
 /// Returns whether the node is catching up and returned less than kCatchUpMax ago.
 [[nodiscard]] bool IsHeldForCatchUp(const DataNodeReport& node, Instant now);
@@ -69,6 +70,7 @@ class CatchUpWatch {
     /// The node's own statistics show whether it has created a lost copy again.
     bool awaits_own_reading = false;
     int flaps = 0;
+    Instant flaps_since{};
     std::map<NodeId, HandoffBacklog> backlogs{};  ///< By sender.
     std::set<NodeId> guessed{};  ///< The senders to read because of HasUnrecordableReturn().
   };

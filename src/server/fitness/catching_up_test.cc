@@ -303,14 +303,18 @@ TEST_F(CatchingUp, AFlappingNodeCostsTheSameEntriesHoweverLongItFlaps) {
     entries_ = 0;
     for (int i = 0; i < flaps; ++i) {
       Leave(2);
-      EXPECT_FALSE(Return(2).is_catching_up);
+      // The next leader would bar the node whenever this one does.
+      const bool is_catching_up = Return(2).is_catching_up;
+      EXPECT_EQ(is_catching_up, Record().is_away());
     }
     EXPECT_TRUE(Record().is_away());
-    Step(kSteadyAfter);
+    EXPECT_EQ(IsHeldForCatchUp(report_.nodes[1], now_),
+              std::chrono::seconds(2 * flaps) < kCatchUpMax);
+    EXPECT_FALSE(Step(kSteadyAfter).is_catching_up);
     EXPECT_TRUE(Record().debts.empty());
     return entries_;
   };
-  EXPECT_EQ(entries_for(10), entries_for(100));
+  EXPECT_EQ(entries_for(40), entries_for(400));
 }
 
 class CatchingUpAtLevel11 : public CatchingUp {

@@ -39,13 +39,15 @@ Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence,
   const Judge judge(evidence);
   const model::Observations& noted = model::ObservationsOf(evidence.cluster);
   const auto is_owed = [&](NodeId id) {
+    // The leader may have died before it could record an absence that this server has seen.
+    const DataNodeReport* node = evidence.census.Find(id);
     return IsHeldForCatchUp(noted.AbsenceOf(id), evidence.now) ||
-           judge.OfNode(id).Has(Condition::kCatchingUp);
+           judge.OfNode(id).Has(Condition::kCatchingUp) ||
+           (node != nullptr && census.AbsenceSince(*node) >= Certainty::kSuspected);
   };
   const auto can_take_clients = [&](const DataNodeReport& other) {
     const NodeId id = other.node.id;
-    return other.last_contact && !is_owed(id) && IsFit(judge.OfNode(id), Purpose::kClients) &&
-           census.AbsenceSince(other) < Certainty::kSuspected;
+    return other.last_contact && !is_owed(id) && IsFit(judge.OfNode(id), Purpose::kClients);
   };
   if (!is_owed(asked) || std::ranges::none_of(evidence.census.nodes, can_take_clients)) return {};
   const bool is_down = judge.OfNode(asked).Has(Condition::kDown);

@@ -71,8 +71,8 @@ class JobChecker final : public WorldObserver {
                     NodeId node);
   [[nodiscard]] bool HasConsent(const model::Cluster& cluster, ShardId shard, NodeId node) const;
   [[nodiscard]] bool IsOld(ShardId shard, NodeId node) const;
-  /// A limit in docs/known_limits.md: all points of the shard were dropped, and no running owner has
-  /// a copy on its recorded disk. The leader then accepts an old disk, and reports no loss.
+  /// A limit in docs/known_limits.md: all points of the shard were dropped, and no running owner
+  /// has a copy on its recorded disk. The leader then accepts an old disk, and reports no loss.
   [[nodiscard]] bool IsEmptiedWithoutSoundCopy(const model::Cluster& cluster, ShardId shard) const;
   /// Whether the node has a disk that the leader has not recorded.
   [[nodiscard]] bool IsUnrecorded(NodeId node) const;
