@@ -5,14 +5,16 @@
 #   One static library a folder; include root is src/.
 # almanac_program(NAME SOURCES ... DEPS ...)
 #   A program in ${CMAKE_BINARY_DIR}/bin.
-# almanac_test(NAME [PROGRAM program] SOURCES ... DEPS ... [DEFINITIONS ...] [LABELS ...] [TIMEOUT seconds]
-#              [OPTIMIZED] [ALSO_WITH_TLS])
+# almanac_test(NAME [PROGRAM program] SOURCES ... DEPS ... [DEFINITIONS ...] [TIER tier] [PRESETS preset...]
+#              [LABELS ...] [TIMEOUT seconds] [OPTIMIZED] [ALSO_WITH_TLS preset...])
 #   The GoogleTest tests of one subject: a row of ctest and a build target, both with that name. Subjects that name the
 #   same PROGRAM are compiled and linked together, which is much faster than one program each. Tests are compiled
 #   without optimization; OPTIMIZED is for those that do heavy work themselves, and applies to the whole program.
-#   ALSO_WITH_TLS adds the long row M25_NAME, which runs the same tests over TLS.
+#   The defaults are TIER quick, PRESETS release asan, LABELS unit and TIMEOUT 120; test_rows.cmake explains them.
+#   ALSO_WITH_TLS adds the row M25_NAME to the release tier of those presets. It runs the same tests over TLS.
 
 include(GoogleTest OPTIONAL)
+include(${CMAKE_CURRENT_LIST_DIR}/test_rows.cmake)
 
 # Sources with a planted bug (src/base/planted.h). Tests link a second copy of them in place of the library's, so
 # each must be an object file of its own, also in a unity build. A build without tests does the same, because other
@@ -73,19 +75,17 @@ function(almanac_test_program name main optimized)
   endif()
 endfunction()
 
-# almanac_test_row(NAME LABELS TIMEOUT COMMAND...)
-function(almanac_test_row name labels timeout)
-  add_test(NAME ${name} COMMAND ${ARGN})
-  # GoogleTest exits with 0 when a filter matches nothing.
-  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout}
-                                          FAIL_REGULAR_EXPRESSION "Running 0 tests from")
-endfunction()
-
 function(almanac_test name)
   if(NOT ALMANAC_TESTS)
     return()
   endif()
-  cmake_parse_arguments(A "OPTIMIZED;ALSO_WITH_TLS" "PROGRAM;TIMEOUT" "SOURCES;DEPS;DEFINITIONS;LABELS" ${ARGN})
+  cmake_parse_arguments(A "OPTIMIZED" "PROGRAM;TIER;TIMEOUT" "SOURCES;DEPS;DEFINITIONS;LABELS;PRESETS;ALSO_WITH_TLS" ${ARGN})
+  if(NOT A_TIER)
+    set(A_TIER quick)
+  endif()
+  if(NOT A_PRESETS)
+    set(A_PRESETS release asan)
+  endif()
   if(NOT A_LABELS)
     set(A_LABELS unit)
   endif()
@@ -121,10 +121,11 @@ function(almanac_test name)
     add_dependencies(${name} ${program})
   endif()
   set_target_properties(${name} PROPERTIES ALMANAC_PROGRAM ${program})
-  almanac_test_row(${name} "${A_LABELS}" ${A_TIMEOUT} ${command})
+  almanac_test_row(${name} TIER ${A_TIER} PRESETS ${A_PRESETS} LABELS ${A_LABELS} TIMEOUT ${A_TIMEOUT}
+                   COMMAND ${command})
   if(A_ALSO_WITH_TLS)
-    almanac_test_row(M25_${name} "${A_LABELS};long" 360 ${command})
-    set_tests_properties(M25_${name} PROPERTIES ENVIRONMENT ALMANAC_TEST_TLS=1)
+    almanac_test_row(M25_${name} TIER release PRESETS ${A_ALSO_WITH_TLS} LABELS ${A_LABELS} TIMEOUT 360
+                     ENVIRONMENT ALMANAC_TEST_TLS=1 COMMAND ${command})
   endif()
 endfunction()
 

@@ -28,13 +28,13 @@ VERSION_0_9 = "d4a9a35"
 
 ALL = (FIRST, LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9, LEVEL_10, LEVEL_11, VERSION_0_9)
 LAST = ALL[-1]
-#: The release check builds and runs only these.
+#: The release check builds and runs only these. In ALMANAC_RELEASES, the word "sample" stands for them.
 SAMPLE = f"{FIRST} {LAST}"
 
 
 def prefix(commit: str) -> Path:
     """The directory with the release's bin, include and lib. Skips the test case if ALMANAC_RELEASES omits it."""
-    if commit not in os.environ.get("ALMANAC_RELEASES", commit).split():
+    if commit not in os.environ.get("ALMANAC_RELEASES", commit).replace("sample", SAMPLE).split():
         raise unittest.SkipTest(f"ALMANAC_RELEASES omits {commit}")
     path = Path(__file__).resolve().parents[2] / "build" / "released" / commit
     if not (path / "bin").is_dir():

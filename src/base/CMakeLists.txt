@@ -9,7 +9,7 @@ almanac_library(base
 almanac_library(sha256 SOURCES os/checksum_file.cc sha256.cc DEPS almanac_base PRIVATE_DEPS OpenSSL::Crypto)
 # Apart, because only influxd-ctl starts programs.
 almanac_library(program_output SOURCES os/program_output.cc DEPS almanac_base)
-almanac_test(base_test PROGRAM foundation_tests
+almanac_test(base_test PROGRAM foundation_tests PRESETS release asan tsan
   SOURCES base_test.cc text/base64_test.cc os/event_loop_test.cc go/go_duration_test.cc go/go_flags_test.cc go/go_time_test.cc log_queue_test.cc rope_test.cc DEPS almanac_base)
 almanac_test(file_system_test PROGRAM foundation_tests
   SOURCES os/file_system_test.cc DEPS almanac_base almanac_testing)

@@ -16,7 +16,7 @@ almanac_keep_planted_sources_apart()
 target_link_libraries(almanac PRIVATE
   almanac_base almanac_credentials almanac_http almanac_http_client almanac_http_json almanac_model almanac_wire
   Boost::json OpenSSL::Crypto)
-almanac_test(client_test
+almanac_test(client_test PRESETS release asan tsan
   SOURCES cache/auth_cache_test.cc api/authorization_test.cc api/command_calls_test.cc client_errors_test.cc
           rpc/credentials_test.cc rpc/execute_test.cc cache/following_test.cc api/logging_test.cc opening_test.cc cache/saved_state_test.cc
           cache/delta_sync_test.cc rpc/session_test.cc cache/snapshot_cell_test.cc rpc/strangers_test.cc

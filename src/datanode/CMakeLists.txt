@@ -7,7 +7,7 @@ almanac_library(datanode
   DEPS almanac_wire almanac_http_client almanac_tsm
   PRIVATE_DEPS almanac_http_identify almanac_http_json ZLIB::ZLIB)
 
-almanac_test(datanode_test PROGRAM tool_tests
+almanac_test(datanode_test PROGRAM tool_tests PRESETS release asan tsan
   SOURCES client_test.cc handoff_test.cc point_encoder_test.cc spare_threads_test.cc
              DEPS almanac_kit_sockets almanac_test_data_node almanac_datanode LABELS concurrent)
 almanac_test(slow_nodes_test PROGRAM tool_tests

@@ -23,19 +23,19 @@ almanac_library(model
     state_digest.cc apply/subscription_url.cc user.cc
   DEPS almanac_base)
 
-almanac_test(model_structures_test PROGRAM property_tests OPTIMIZED
+almanac_test(model_structures_test PROGRAM property_tests OPTIMIZED TIER slow PRESETS release asan tsan
   SOURCES containers/persistent_map_test.cc containers/persistent_sequence_test.cc containers/search_column_test.cc index/shard_table_test.cc
   DEPS almanac_model rapidcheck_gtest rapidcheck)
-almanac_test(model_event_history_test PROGRAM property_tests OPTIMIZED
+almanac_test(model_event_history_test PROGRAM property_tests OPTIMIZED TIER slow
   SOURCES events/event_history_test.cc DEPS almanac_model)
 almanac_test(model_rules_test PROGRAM state_tests
   SOURCES apply/access_test.cc apply/lease_limits_test.cc apply/origin_rules_test.cc apply/rules_test.cc queries/query_reach_test.cc
           backups/restores_test.cc
   DEPS almanac_model)
-almanac_test(model_apply_test PROGRAM property_tests OPTIMIZED
+almanac_test(model_apply_test PROGRAM property_tests OPTIMIZED TIER slow
   SOURCES apply/apply_test.cc apply/scale_test.cc
   DEPS almanac_kit_random_commands almanac_model)
-almanac_test(model_exactly_once_test PROGRAM property_tests OPTIMIZED
+almanac_test(model_exactly_once_test PROGRAM property_tests OPTIMIZED TIER slow
   SOURCES apply/exactly_once_test.cc apply/exactly_once_scale_test.cc
   DEPS almanac_kit_random_commands almanac_model)
 almanac_test(model_transcript_test PROGRAM state_tests

@@ -5,7 +5,7 @@ almanac_library(store
           apply_cost.cc reclaimer.cc
   DEPS almanac_base almanac_model almanac_consensus
   PRIVATE_DEPS almanac_wire Boost::json)
-almanac_test(store_test PROGRAM state_tests
+almanac_test(store_test PROGRAM state_tests PRESETS release asan tsan
   SOURCES deferred_apply_test.cc event_log_test.cc store_test.cc DEPS almanac_store almanac_wire almanac_testing)
 almanac_test(store_files_test PROGRAM state_tests
   SOURCES meta_directory_test.cc node_file_test.cc

@@ -31,16 +31,16 @@ if(ALMANAC_TESTS)
   target_link_libraries(almanac_schema PUBLIC protobuf::libprotobuf)
 
   set(recordings ALMANAC_CONFORMANCE_DIR="${CMAKE_SOURCE_DIR}/tests/conformance")
-  almanac_test(wire_test PROGRAM property_tests OPTIMIZED
+  almanac_test(wire_test PROGRAM property_tests OPTIMIZED TIER slow
     SOURCES codec_properties_test.cc command_codec_test.cc data_codec_test.cc
             data_node_codec_test.cc data_reader_test.cc entry_codec_test.cc
             protobuf/field_reader_test.cc schema/schema_test.cc shared_encoding_test.cc
             snapshot_codec_test.cc
     DEPS almanac_kit_samples almanac_kit_random_commands almanac_test_node_codec almanac_wire almanac_schema Boost::json rapidcheck
     DEFINITIONS ${recordings})
-  almanac_test(delta_codec_test PROGRAM property_tests OPTIMIZED
+  almanac_test(delta_codec_test PROGRAM property_tests OPTIMIZED TIER slow
     SOURCES delta_codec_test.cc DEPS almanac_kit_random_commands almanac_wire)
-  almanac_test(recordings_test PROGRAM property_tests OPTIMIZED
+  almanac_test(recordings_test PROGRAM property_tests OPTIMIZED TIER slow
     SOURCES recordings_test.cc
     DEPS almanac_kit_recorded_state almanac_wire almanac_schema Boost::json DEFINITIONS ${recordings})
 endif()

@@ -9,18 +9,17 @@ endif()
 almanac_program(almanac-log-dump SOURCES log_dump.cc DEPS almanac_raft_node almanac_wire)
 
 # The judges see what is wrong in histories that are.
-add_test(NAME chaos_judges_test COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/judges_test.py)
-set_tests_properties(chaos_judges_test PROPERTIES LABELS unit TIMEOUT 60)
+almanac_test_row(chaos_judges_test TIER quick TIMEOUT 60 LABELS unit
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/judges_test.py)
 
-add_test(NAME chaos_test
-         COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/chaos_test.py --bin $<TARGET_FILE_DIR:influxd-meta>
-                 --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-log-dump>)
-set_tests_properties(chaos_test PROPERTIES LABELS chaos TIMEOUT 900 PROCESSORS 2)
+almanac_test_row(chaos_test TIER release TIMEOUT 900 PROCESSORS 2 LABELS chaos
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/chaos_test.py --bin $<TARGET_FILE_DIR:influxd-meta>
+          --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-log-dump>)
+almanac_sample(chaos_test TIER slow ARGS --runs 2)
 
-add_test(NAME lease_judge_test COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/lease_judge_test.py)
-set_tests_properties(lease_judge_test PROPERTIES LABELS unit TIMEOUT 60)
+almanac_test_row(lease_judge_test TIER quick TIMEOUT 60 LABELS unit
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/lease_judge_test.py)
 
-add_test(NAME chaos_leases_test
-         COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/leases_test.py --bin $<TARGET_FILE_DIR:influxd-meta>
-                 --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>)
-set_tests_properties(chaos_leases_test PROPERTIES LABELS chaos TIMEOUT 300 PROCESSORS 2)
+almanac_test_row(chaos_leases_test TIER quick TIMEOUT 300 PROCESSORS 2 LABELS chaos
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/leases_test.py --bin $<TARGET_FILE_DIR:influxd-meta>
+          --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>)

@@ -22,8 +22,8 @@ if(ALMANAC_TESTS)
     target_compile_options(fuzz_${name} PRIVATE ${ALMANAC_WARNINGS})
     target_link_libraries(fuzz_${name} PRIVATE almanac_fuzz ${ARGN})
     if(NOT ALMANAC_LIBFUZZER)
-      add_test(NAME fuzz_${name} COMMAND fuzz_${name} --seconds 1 --seed 1 ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
-      set_tests_properties(fuzz_${name} PROPERTIES LABELS fuzz TIMEOUT 120)
+      almanac_test_row(fuzz_${name} TIER quick TIMEOUT 120 PRESETS asan LABELS fuzz
+        COMMAND fuzz_${name} --seconds 1 --seed 1 ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
     endif()
   endfunction()
 
@@ -61,7 +61,6 @@ if(NOT TARGET influxd-meta OR NOT TARGET influxd-ctl)
 endif()
 
 # The programs are named so that whoever builds for tests knows.
-add_test(NAME fuzz_execute
-         COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/execute_fuzz.py --seconds 20
-                 --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>)
-set_tests_properties(fuzz_execute PROPERTIES LABELS "fuzz;long" TIMEOUT 180 PROCESSORS 2)
+almanac_test_row(fuzz_execute TIER release TIMEOUT 180 PROCESSORS 2 PRESETS release asan LABELS fuzz
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/execute_fuzz.py --seconds 20
+          --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>)

@@ -1,14 +1,15 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 #
-# The gateway's process between a scripted caller and a scripted node. The label `concurrent` puts it into the TSan plan.
-foreach(name sockets_test bounds_test down_watch_test)
-  add_test(NAME gateway_${name}
-           COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py $<TARGET_FILE:influxd-gateway>)
-endforeach()
-set_tests_properties(gateway_sockets_test PROPERTIES LABELS "cluster;concurrent" TIMEOUT 180)
-set_tests_properties(gateway_bounds_test PROPERTIES LABELS "cluster;long" TIMEOUT 600)
-set_tests_properties(gateway_down_watch_test PROPERTIES LABELS "cluster;concurrent" TIMEOUT 180)
+# The gateway's process between a scripted caller and a scripted node.
+function(almanac_gateway_test name)
+  almanac_test_row(gateway_${name} ${ARGN}
+    COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py $<TARGET_FILE:influxd-gateway>)
+endfunction()
 
-add_test(NAME gateway_refusal_script_test COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/refusal_script_test.py)
-set_tests_properties(gateway_refusal_script_test PROPERTIES LABELS cluster TIMEOUT 180 SKIP_RETURN_CODE 77)
+almanac_gateway_test(sockets_test TIER quick TIMEOUT 180 PRESETS release asan tsan LABELS cluster concurrent)
+almanac_gateway_test(bounds_test TIER release TIMEOUT 600 LABELS cluster)
+almanac_gateway_test(down_watch_test TIER quick TIMEOUT 180 PRESETS release asan tsan LABELS cluster concurrent)
+
+almanac_test_row(gateway_refusal_script_test TIER quick TIMEOUT 180 MAY_SKIP LABELS cluster
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/refusal_script_test.py)

@@ -7,6 +7,5 @@ set_target_properties(tsm_export PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BIN
 target_compile_options(tsm_export PRIVATE ${ALMANAC_WARNINGS})
 target_link_libraries(tsm_export PRIVATE almanac_tsm)
 
-add_test(NAME influxdb_tsm_test
-         COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/tsm_test.py $<TARGET_FILE:tsm_export>)
-set_tests_properties(influxdb_tsm_test PROPERTIES LABELS cluster TIMEOUT 120 SKIP_RETURN_CODE 77)
+almanac_test_row(influxdb_tsm_test TIER quick TIMEOUT 120 MAY_SKIP LABELS cluster
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/tsm_test.py $<TARGET_FILE:tsm_export>)

@@ -9,11 +9,10 @@ endif()
 # almanac_mission_test(FILE ROW...): the test case of FILE.py that is named after each row, on its own.
 function(almanac_mission_test file)
   foreach(row ${ARGN})
-    add_test(NAME mission_${row}
-             COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}.py
-                     --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta>
-                     $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node> -- ${row})
-    set_tests_properties(mission_${row} PROPERTIES LABELS mission TIMEOUT 300)
+    almanac_test_row(mission_${row} TIER quick TIMEOUT 300 LABELS mission
+      COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}.py
+              --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta>
+              $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node> -- ${row})
   endforeach()
 endfunction()
 
@@ -24,7 +23,7 @@ almanac_mission_test(tls_test M25)
 
 # Rows of the client library: the test cases carry their names.
 if(TARGET almanac)
-  almanac_test(mission_client_test
+  almanac_test(mission_client_test PRESETS release
       SOURCES client_commands_test.cc client_rows_test.cc client_tls_test.cc
     DEPS almanac_kit_certificates almanac almanac_test_cluster OpenSSL::Crypto LABELS mission TIMEOUT 240)
   target_include_directories(mission_client_test PRIVATE ${CMAKE_SOURCE_DIR}/tests)

@@ -8,15 +8,13 @@ endif()
 
 almanac_program(print_routes SOURCES print_routes.cc DEPS almanac_server_api almanac_admin)
 set_target_properties(print_routes PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_test(NAME openapi_test
-         COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/openapi_test.py
-                 --bin $<TARGET_FILE_DIR:influxd-meta>
-                 --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>
-                 --routes $<TARGET_FILE:print_routes>)
-set_tests_properties(openapi_test PROPERTIES LABELS cluster TIMEOUT 240 PROCESSORS 2)
+almanac_test_row(openapi_test TIER quick TIMEOUT 240 PROCESSORS 2 LABELS cluster
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/openapi_test.py
+          --bin $<TARGET_FILE_DIR:influxd-meta>
+          --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>
+          --routes $<TARGET_FILE:print_routes>)
 
-add_test(NAME access_matrix_test
-         COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/access_matrix_test.py
-                 --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>
-                 --routes $<TARGET_FILE:print_routes>)
-set_tests_properties(access_matrix_test PROPERTIES LABELS cluster TIMEOUT 240)
+almanac_test_row(access_matrix_test TIER quick TIMEOUT 240 LABELS cluster
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/access_matrix_test.py
+          --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>
+          --routes $<TARGET_FILE:print_routes>)

@@ -6,28 +6,29 @@ if(NOT TARGET influxd-meta OR NOT TARGET influxd-ctl OR NOT TARGET almanac_bundl
   return()
 endif()
 set(bundled ${CMAKE_BINARY_DIR}/bundle/libalmanac.a ${CMAKE_BINARY_DIR}/bundle/THIRD_PARTY_CRATES.txt)
-add_test(NAME installed_test
-         COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/installed_test.py
-                 --bin $<TARGET_FILE_DIR:influxd-meta> --cmake ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR}
-                 --compiler ${CMAKE_CXX_COMPILER}
-                 --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:influxd-gateway>
-                 ${bundled})
-set_tests_properties(installed_test PROPERTIES LABELS client TIMEOUT 240)
-add_test(NAME release_test COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/release_test.py)
-set_tests_properties(release_test PROPERTIES LABELS client TIMEOUT 60)
+almanac_test_row(installed_test TIER slow TIMEOUT 240 LABELS client
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/installed_test.py
+          --bin $<TARGET_FILE_DIR:influxd-meta> --cmake ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR}
+          --compiler ${CMAKE_CXX_COMPILER}
+          --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:influxd-gateway>
+          ${bundled})
+almanac_test_row(release_test TIER quick TIMEOUT 60 LABELS client
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/release_test.py)
 
-# almanac_package_test(NAME LABELS TIMEOUT SCRIPT [ARGUMENT...]): for a test that builds the packages.
-function(almanac_package_test name labels timeout script)
-  add_test(NAME ${name}
-           COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN} --bin $<TARGET_FILE_DIR:influxd-meta>
-                   --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>
-                   $<TARGET_FILE:influxd-gateway>
-                   ${CMAKE_BINARY_DIR}/bundle/libalmanac.a ${CMAKE_BINARY_DIR}/bundle/THIRD_PARTY_CRATES.txt)
-  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
+# almanac_package_test(NAME SCRIPT OPTION... [ARGS word...]) registers a test that builds the packages, with the options
+# of almanac_test_row.
+function(almanac_package_test name script)
+  cmake_parse_arguments(A "" "" ARGS ${ARGN})
+  almanac_test_row(${name} ${A_UNPARSED_ARGUMENTS} MAY_SKIP
+    COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${A_ARGS} --bin $<TARGET_FILE_DIR:influxd-meta>
+            --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>
+            $<TARGET_FILE:influxd-gateway> ${CMAKE_BINARY_DIR}/bundle/libalmanac.a
+            ${CMAKE_BINARY_DIR}/bundle/THIRD_PARTY_CRATES.txt)
 endfunction()
 
-almanac_package_test(debian_test client 240 debian_test.py)
-almanac_package_test(fetch_content_configure_test client 120 fetch_content_test.py Configure)
-almanac_package_test(fetch_content_build_test "client;long" 1200 fetch_content_test.py Build)
-almanac_package_test(fake_nodes_migrate_test cluster 300 migrate_test.py --nodes fake)
-almanac_package_test(real_nodes_migrate_test real-nodes 600 migrate_test.py --nodes real)
+almanac_package_test(debian_test debian_test.py TIER slow TIMEOUT 240 LABELS client)
+almanac_package_test(fetch_content_configure_test fetch_content_test.py TIER slow TIMEOUT 120 LABELS client ARGS Configure)
+almanac_package_test(fetch_content_build_test fetch_content_test.py TIER release TIMEOUT 1200 LABELS client LOCK installer
+                     ARGS Build)
+almanac_package_test(fake_nodes_migrate_test migrate_test.py TIER slow TIMEOUT 300 LABELS cluster ARGS --nodes fake)
+almanac_package_test(real_nodes_migrate_test migrate_test.py TIER slow TIMEOUT 600 LABELS real-nodes ARGS --nodes real)

@@ -8,12 +8,14 @@ almanac_test(raft_scenarios_test
   SOURCES quiet_main.cc raft_scenarios_disk_test.cc raft_scenarios_failover_test.cc raft_scenarios_membership_test.cc
           raft_scenarios_long_work_test.cc raft_scenarios_test.cc raft_traps_test.cc ${trap_sources}
   DEPS almanac_sim LABELS sim TIMEOUT 120 OPTIMIZED)
-almanac_test(raft_seeds_test SOURCES raft_seeds_test.cc raft_workload.cc seeds_main.cc
+# ASan would take minutes for these seeds, and the scenarios and guards run the same code.
+almanac_test(raft_seeds_test TIER release PRESETS release SOURCES raft_seeds_test.cc raft_workload.cc seeds_main.cc
   DEPS almanac_sim LABELS sim TIMEOUT 600 OPTIMIZED)
+almanac_sample(raft_seeds_test TIER quick ARGS --first 100)
 target_compile_definitions(raft_seeds_test PRIVATE
   ALMANAC_SIM_REGRESSIONS="${CMAKE_CURRENT_SOURCE_DIR}/regressions.txt")
-almanac_test(raft_guards_test SOURCES raft_guards_test.cc raft_workload.cc ${trap_sources}
+almanac_test(raft_guards_test TIER slow SOURCES raft_guards_test.cc raft_workload.cc ${trap_sources}
   DEPS almanac_sim_guard_switches LABELS sim TIMEOUT 120 OPTIMIZED)
-almanac_test(exactly_once_seeds_test SOURCES quiet_main.cc exactly_once_seeds_test.cc
+almanac_test(exactly_once_seeds_test TIER slow SOURCES quiet_main.cc exactly_once_seeds_test.cc
   DEPS almanac_sim almanac_store almanac_wire LABELS sim TIMEOUT 300 OPTIMIZED)
 add_subdirectory(cluster)

@@ -15,15 +15,15 @@ from unittest import mock
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts" / "lib"))
 
-import full_run  # noqa: E402
 import full_tests  # noqa: E402
-import release_samples  # noqa: E402
 from result_keys import Checkout  # noqa: E402
 
 BUILD = f"{full_tests.CONFIGURED}/release"
 REAL, FAKE, SEEDS, IMAGE = "real_nodes_moves_test", "fake_nodes_moves_test", "raft_seeds_test", "image_test"
 COMMANDS = {REAL: "moves_test --nodes real", FAKE: "moves_test --nodes fake", SEEDS: f"@/{BUILD}/tests/seeds",
             IMAGE: f"@/tests/image_test.py @/{BUILD}/bundle/lib.a", "cluster_test": f"@/tests/kill.py @/{BUILD}/bin"}
+LABELS = {REAL: "folder:jobs tier:real", FAKE: "folder:jobs tier:all", SEEDS: "folder:seeds tier:release",
+          IMAGE: "folder:image tier:release", "cluster_test": "folder:short tier:quick"}
 #: "@" stands for the root. The test NAME runs build/NAME.sh.
 FILES = {
     ".gitignore": "build\n",
@@ -37,7 +37,8 @@ done >build/CTestTestfile.cmake
 exec ctest --test-dir build
 """,
     "scripts/test_plan": "#!/bin/sh\ncat $3/tests.json 2>/dev/null || echo []",
-    f"{BUILD}/tests.json": json.dumps([{"name": name, "command": command.split(), "properties": {"LABELS": ["long"]}}
+    f"{BUILD}/tests.json": json.dumps([{"name": name, "command": command.split(),
+                                        "properties": {"LABELS": LABELS[name].split()}}
                                        for name, command in COMMANDS.items()]),
     f"{BUILD}/build.ninja": 'build tests/seeds: LINK a.o | libraft.a\n'
                             'build libraft.a: AR b.o\nbuild b.o: CXX @/src/raft/a.cc\n'
@@ -101,35 +102,10 @@ class Keys(Repository):
         plan = self.root / BUILD / "tests.json"
         self.assertEqual(self.voided_by(plan.write_text, plan.read_text().replace('"real"', '"real", "-k"')), {REAL})
         self.assertEqual(self.voided_by(os.environ.update, {"ALMANAC_PACKAGES": f"{self.root}/conf"}), {"static"})
-        self.assertNotIn("ALMANAC_PACKAGES", full_tests.environment("hosts"))
+        self.assertNotIn("ALMANAC_PACKAGES", full_tests.environment("image"))
 
     def test_the_paths_of_the_checkout_and_the_data_node_do_not_count(self):
         self.assertEqual(self.voided_by(self.setUp), set())
-
-
-class Selection(Repository):
-    def test_a_release_keeps_what_runs_only_on_fakes(self):
-        for source, is_kept in (("", False), ("if scenario.REAL: check()", False),
-                                ("if not scenario.REAL: self.skipTest('')", False),
-                                ("if scenario.REAL: self.skipTest('')", True),
-                                ("if scenario.REAL: raise unittest.SkipTest('')", True),
-                                ("if not scenario.REAL: check()", True), ("if scenario.REAL and a: b()", True),
-                                ("@unittest.skipIf(scenario.REAL, '')\ndef test(): pass", True)):
-            self.write("tests/jobs/moves_test.py", source)
-            self.assertEqual(self.listed()[FAKE].part.is_for_release, is_kept, source)
-
-    def test_a_sample_replaces_its_test_only_in_the_release(self):
-        for name in ("absence_seeds_test", "fake_nodes_matrix_2_test", "compat_outputs_test"):
-            test = {"name": name, "command": ["run"], "properties": {"LABELS": ["long"]}}
-            whole, sample = release_samples.with_sample(test, "0.9.0")
-            self.assertEqual((whole["command"], whole["properties"].get("ENVIRONMENT")), (["run"], None))
-            self.assertEqual([full_run.part_of("release", each["name"], each["properties"]["LABELS"]).is_for_release
-                              for each in (whole, sample)], [False, True])
-
-    def test_a_new_test_belongs_to_the_release(self):
-        for preset in full_run.PRESETS:
-            for name in ("new_test", "fake_nodes_new_test"):
-                self.assertTrue(full_run.part_of(preset, name, {"long", "real-nodes", "sim"}).is_for_release)
 
 
 class Runs(Repository):
@@ -163,6 +139,16 @@ class Runs(Repository):
         self.assertEqual(self.run_all("lint-2", "static"), (1, set()))
         self.assertRegex(self.output, "(?s)static +FAILED.*lint-2 +SKIPPED")
         self.assertEqual(self.run_all("typo"), (2, set()))
+
+    def test_a_part_is_a_folder_or_a_preset_and_a_release_omits_the_last_tier(self):
+        self.write(f"{full_tests.CONFIGURED}/asan/tests.json", (self.root / BUILD / "tests.json").read_text())
+        self.assertEqual({test.part for test in self.listed().values() if test.preset},
+                         {"jobs", "seeds", "image", "short", "asan"})
+        self.assertEqual(self.run_all("--release", "jobs"), (0, {REAL}))
+        self.assertRegex(self.output, "jobs +passed +1/1")
+        self.assertEqual(self.run_all("--all", "jobs"), (0, {FAKE}))
+        self.assertRegex(self.output, "jobs +passed +2/2")
+        self.assertEqual(self.run_all("--release", "lint-1"), (2, set()))
 
     def test_a_single_run_counts_unless_an_input_has_changed_since_it_began(self):
         self.write("build/log", "".join(f"1/3 Test #1: {name} ...{verdict}  1.00 sec\n" for name, verdict in (

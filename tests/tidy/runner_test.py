@@ -4,6 +4,7 @@
 import itertools
 import json
 import os
+import re
 import runpy
 import shutil
 import signal
@@ -29,22 +30,17 @@ foreach(path bin/server tests/unit_test)
   get_filename_component(name ${path} NAME)
   add_custom_target(${name} COMMAND install -D ../../program ${path} COMMAND echo build-${name} >>../../events)
 endforeach()
-add_test(mission_M09 sh ${CMAKE_BINARY_DIR}/bin/server core)
-add_test(unit_test ${CMAKE_BINARY_DIR}/tests/unit_test unit)
-set_tests_properties(mission_M09 unit_test PROPERTIES
-                     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} TIMEOUT 60 SKIP_RETURN_CODE 77 ENVIRONMENT OWN=kept)
-foreach(name real_nodes_short_test real_nodes_long_test real_nodes_old_tools_test %s)
-  add_test(${name} true)
-  set_tests_properties(${name} PROPERTIES LABELS long)
-endforeach()
+include(test_rows.cmake)
+set(options TIMEOUT 60 MAY_SKIP ENVIRONMENT OWN=kept)
+almanac_test_row(mission_M09 TIER quick ${options} COMMAND sh ${CMAKE_BINARY_DIR}/bin/server core)
+almanac_test_row(unit_test TIER quick ${options} COMMAND ${CMAKE_BINARY_DIR}/tests/unit_test unit)
 """
 FILES = {
-    "CMakeLists.txt": PROJECT % " ".join(PLAN["SAMPLES"]),
+    "CMakeLists.txt": PROJECT,
     "CMakePresets.json": json.dumps({"version": 6, "configurePresets": [
         {"name": "release", "generator": "Ninja", "binaryDir": "build/release"}]}),
-    "program": "#!/bin/sh\necho $1 >>events\n. ./$1.sh",
+    "program": "#!/bin/sh\ncd ../..\necho $1 >>events\n. ./$1.sh",
     "tests/durations.txt": "# A comment.\n12 other_test\n",
-    "tests/slow_tests.txt": "# A comment.\n",
     **dict.fromkeys(("scripts/setup", "scripts/test_all", "core.sh", "unit.sh", "events"), ""),
 }
 
@@ -58,7 +54,7 @@ class Runs(unittest.TestCase):
             self.write(path, text)
         for path in ("dev", "scripts/test_plan", "scripts/time_test"):
             shutil.copy(ROOT / path, self.root / path)
-        (self.root / "scripts/lib").symlink_to(ROOT / "scripts/lib")
+        shutil.copy(ROOT / "cmake/test_rows.cmake", self.root)
 
     def write(self, path, text):
         (self.root / path).parent.mkdir(exist_ok=True)
@@ -77,40 +73,62 @@ class Runs(unittest.TestCase):
         self.assertEqual(process.returncode, status, output)
         return output
 
+    def register(self, *lines):
+        self.write("CMakeLists.txt", PROJECT + "\n".join(lines))
+
+    def passed(self, *words):
+        return set(re.findall(r"Test +#\d+: (\S+) \.+ +Passed", self.finish(self.start(*words))))
+
     def test_the_core_runs_before_the_test_programs_are_built_and_its_failure_counts(self):
         self.write("core.sh", "exit 1")
-        self.assertRegex(self.finish(self.start(), 8), "\n50% tests passed, 1 tests failed out of 2\n$")
+        output = self.finish(self.start(), 8)
+        self.assertRegex(output, r"\nFAILED \(1\): mission_M09\n50% tests passed, 1 tests failed out of 2\n$")
+        self.assertNotRegex(output, "(?s)tests passed.*tests passed|Total Test time|The following|Failed\\)")
         self.assertEqual(self.read("events").split(), ["build-server", "core", "build-unit_test", "unit"])
         self.write("core.sh", "")
         self.assertRegex(self.finish(self.start()), "(?s)2/2 Test.*\n100% tests passed, 0 tests failed out of 2\n$")
 
     def test_a_slow_test_is_built_and_run_only_in_its_tier(self):
-        self.write("tests/slow_tests.txt", "unit_*")
+        self.write("CMakeLists.txt", PROJECT.replace("unit_test TIER quick", "unit_test TIER slow"))
         self.finish(self.start())
         self.assertEqual(self.read("events").split(), ["build-server", "core"])
         self.finish(self.start("--slow"))
         self.assertEqual(self.read("events").split()[2:], ["build-unit_test", "unit"])
-        for pattern, error in (("typo", "no test matches typo"), ("*_M09", "takes a core requirement")):
-            self.write("tests/slow_tests.txt", pattern)
-            self.assertIn(error, self.finish(self.start(), 1))
 
-    def test_the_short_real_scenarios_run_or_are_named_as_skipped(self):
-        self.assertRegex(self.finish(self.start()), "Skipped: .* real data nodes.*\n.*dev test --real\n100%.*\n$")
+    def test_the_declaration_selects_a_test_whatever_its_recorded_time(self):
+        self.register(*(f"almanac_test_row({name} TIER {options} TIMEOUT 9 COMMAND true)" for name, options in (
+            ("both", "slow real"), ("slowed", "real"), ("central", "ci"), ("large", "release"), ("largest", "all"),
+            ("fuzz", "slow PRESETS asan"))))
+        self.write("tests/durations.txt", "999 slowed\n1 large\n")
+        self.assertRegex(self.finish(self.start("--slow")), r"1/1 Test .* both (?s:.*)test --real\n100%.*\n$")
         self.assertIn("needs ALMANAC_DATA_NODE", self.finish(self.start("--real"), 2))
         os.environ["ALMANAC_DATA_NODE"] = "influxd"
-        self.write("tests/durations.txt",
-                   "60 real_nodes_short_test\n61 real_nodes_long_test\n9 real_nodes_old_tools_test\n9 unit_test\n")
-        output = self.finish(self.start("--real"))
-        self.assertRegex(output, "1/1 Test .* real_nodes_short_test")
-        self.assertNotIn("Skipped", output)
+        self.assertEqual(self.passed("--real"), {"both", "slowed"})
+        self.assertEqual(self.passed("--ci"), {"central"})
 
-    def test_a_sample_depends_on_the_version_and_has_its_own_time(self):
-        self.finish(self.start("cluster_seeds_test.sample"))
-        self.assertIn("[[--from]] [[601]] [[--first]] [[200]]", self.read("build/test/CTestTestfile.cmake"))
-        self.finish(self.start("cluster_seeds_test"))
-        self.assertNotIn("--first", self.read("build/test/CTestTestfile.cmake"))
+    def test_a_wrong_declaration_is_refused(self):
+        for line, error in (("add_test(bare true)", "bare has no tier"),
+                            ("set_property(TEST unit_test PROPERTY LABELS unit)", "unit_test has no tier"),
+                            ("almanac_test_row(a TIMEOUT 9 COMMAND true)", "a: TIER must be"),
+                            ("almanac_test_row(a TIER quick long TIMEOUT 9 COMMAND true)", "a: TIER must be"),
+                            ("almanac_test_row(a TIER quick PRESETS msan TIMEOUT 9 COMMAND true)", "a: PRESETS must"),
+                            ("almanac_test_row(a TIER quick COMMAND true)", "a needs a TIMEOUT"),
+                            ("almanac_sample(typo TIER quick)", "A sample of typo must follow")):
+            self.register(line)
+            self.assertIn(error, self.finish(self.start(), 1))
+
+    def test_a_sample_has_its_own_tier_arguments_and_time(self):
+        self.register("almanac_test_row(seeds TIER all ${options} COMMAND ${CMAKE_BINARY_DIR}/tests/unit_test unit)",
+                      "almanac_sample(seeds TIER slow ARGS few ENVIRONMENT MORE=added)",
+                      "almanac_sample(seeds TIER release ARGS ${ALMANAC_SAMPLE_SEED})")
+        self.write("unit.sh", "echo $2-$OWN-$MORE >>arguments")
+        for word, name in (("--slow", "seeds.slow"), ("seeds.release", "seeds.release"), ("seeds", "seeds")):
+            self.assertEqual(self.passed(word), {name})
+        self.assertEqual(self.read("arguments").split(), ["few-kept-added", "10200-kept-", "-kept-"])
         self.assertEqual(list(PLAN["read_durations"](self.root / "build/durations.txt")),
-                         ["cluster_seeds_test.sample", "cluster_seeds_test"])
+                         ["seeds.slow", "seeds.release", "seeds"])
+        listed = subprocess.check_output(["scripts/test_plan", "list", "release", "build/listed"], cwd=self.root)
+        self.assertEqual([test["name"] for test in json.loads(listed)][2:], ["seeds", "seeds.release"])
 
     def test_a_failed_build_or_an_empty_selection_fails(self):
         self.assertIn("no test matches", self.finish(self.start("typo"), 1))
@@ -123,6 +141,7 @@ class Runs(unittest.TestCase):
         output = self.finish(self.start("mission", "unit"), 8)
         self.assertRegex(output, "mission_M09 .*Skipped")
         self.assertRegex(output, "unit_test .*SIGPIPE")
+        self.assertRegex(output, r"\nSkipped \(1\): mission_M09\nFAILED \(1\): unit_test\n50% tests passed, .*\n$")
         self.assertFalse((self.root / "build/durations.txt").exists())
 
     def test_the_cpu_time_of_a_killed_child_is_stored_and_used(self):
@@ -138,8 +157,7 @@ class Runs(unittest.TestCase):
         self.assertIn(f"PROCESSORS [[{slots}]]", self.read("plan/CTestTestfile.cmake"))
 
     def test_a_test_that_declares_one_core_gets_it(self):
-        declaration = "set_tests_properties(unit_test PROPERTIES PROCESSORS 1)"
-        self.write("CMakeLists.txt", FILES["CMakeLists.txt"] + declaration)
+        self.write("CMakeLists.txt", PROJECT.replace("unit_test TIER", "unit_test PROCESSORS 1 TIER"))
         self.finish(self.start("mission", "unit"))
         plan = self.read("build/test/CTestTestfile.cmake")
         self.assertIn("[[unit_test]] PROPERTIES PROCESSORS [[16]]", plan)

@@ -6,6 +6,6 @@ almanac_library(server_census
           shard_notes.cc missed_writes.cc presence.cc queue_watch.cc unowned_copies.cc usage.cc write_watch.cc
   DEPS almanac_datanode almanac_server_announcements almanac_store)
 
-almanac_test(census_test PROGRAM shard_tests
+almanac_test(census_test PROGRAM shard_tests PRESETS release asan tsan
   SOURCES activity_watch_test.cc disk_identity_test.cc file_notes_test.cc presence_test.cc
   DEPS almanac_server_census almanac_testing)

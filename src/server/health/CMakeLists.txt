@@ -8,6 +8,6 @@ almanac_test(health_test PROGRAM shard_tests
   SOURCES causes_test.cc clock_votes_test.cc health_test.cc node_reasons_test.cc shard_map_test.cc shard_reasons_test.cc
           process_events_test.cc
   DEPS almanac_server_health)
-almanac_test(verification_test PROGRAM shard_tests
+almanac_test(verification_test PROGRAM shard_tests TIER slow
   SOURCES verification_schedule_test.cc verification_test.cc
   DEPS almanac_sim_shards almanac_server_health LABELS sim)

@@ -10,6 +10,8 @@ almanac_library(server_membership
 almanac_test(peer_api_test PROGRAM server_tests
   SOURCES peer/http_peer_api_test.cc
   DEPS almanac_server_membership almanac_http_server)
+# TSan cannot run these two: their fake consensus holds its own lock while it calls the member, which the real one
+# never does, and one test ends a server whose workers still run.
 almanac_test(admission_test PROGRAM server_tests
   SOURCES join/admission_test.cc peer/asking_test.cc catch_up_test.cc join/joiner_test.cc
   join/readmission_plan_test.cc join/service_survey_test.cc

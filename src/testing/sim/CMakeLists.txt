@@ -15,12 +15,11 @@ if(ALMANAC_TESTS)
   # The same simulator over the adapter whose guards can be switched off.
   almanac_library(sim_guard_switches SOURCES ${sim_sources} DEPS almanac_raft_guard_switches)
 endif()
-almanac_test(job_faults_test SOURCES job_faults_test.cc job_regressions_test.cc DEPS almanac_sim_jobs LABELS sim)
+almanac_test(job_faults_test TIER slow SOURCES job_faults_test.cc job_regressions_test.cc DEPS almanac_sim_jobs LABELS sim)
 # Enough seeds for the assertion on coverage. Under a sanitizer they would take too long.
 if(ALMANAC_TESTS AND NOT ALMANAC_SANITIZE)
-  add_custom_target(job_seeds_test)
-  add_dependencies(job_seeds_test job_faults_test)
-  almanac_test_row(job_seeds_test "sim;long" 1800 job_faults_test --gtest_filter=JobFaults.NoJobActsOnEvidenceFromAnotherDisk)
-  set_property(TEST job_seeds_test PROPERTY ENVIRONMENT ALMANAC_SEEDS=10000)
+  almanac_test_row(job_seeds_test TIER release LABELS sim TIMEOUT 1800 ENVIRONMENT ALMANAC_SEEDS=10000
+                   COMMAND job_faults_test --gtest_filter=JobFaults.NoJobActsOnEvidenceFromAnotherDisk)
+  almanac_sample(job_seeds_test TIER ci ENVIRONMENT ALMANAC_SECONDS=120)
   set_property(TEST job_seeds_test APPEND PROPERTY FAIL_REGULAR_EXPRESSION "Coverage was not checked")
 endif()

@@ -7,12 +7,16 @@ almanac_library(sim_cluster
   SOURCES cluster_workload.cc history.cc raft_loop.cc raft_loop_peers.cc sim_announcer.cc sim_client.cc
           sim_operator.cc sim_probe.cc sim_recovery.cc sim_server.cc
   DEPS almanac_daemon almanac almanac_sim_http almanac_testing GTest::gtest)
-almanac_test(cluster_seeds_test SOURCES cluster_seeds_test.cc ../seeds_main.cc
+almanac_test(cluster_seeds_test TIER all PRESETS release SOURCES cluster_seeds_test.cc ../seeds_main.cc
   DEPS almanac_sim_cluster LABELS sim TIMEOUT 1800 OPTIMIZED)
+almanac_sample(cluster_seeds_test TIER slow ARGS --first 100)
+almanac_sample(cluster_seeds_test TIER ci ARGS --seeds 101..400)
+math(EXPR first_seed "200 * ${ALMANAC_SAMPLE_TENTH} + 1")
+almanac_sample(cluster_seeds_test TIER release ARGS --from ${first_seed} --first 200)
 target_compile_definitions(cluster_seeds_test PRIVATE
   ALMANAC_SIM_REGRESSIONS="${CMAKE_CURRENT_SOURCE_DIR}/regressions.txt")
 
-almanac_test(cluster_joining_sim_test
+almanac_test(cluster_joining_sim_test TIER slow PRESETS release
   SOURCES cluster_following_test.cc cluster_joining_test.cc cluster_placement_test.cc
           cluster_readmission_test.cc ../quiet_main.cc
   DEPS almanac_sim_cluster LABELS sim TIMEOUT 300 OPTIMIZED)
@@ -24,8 +28,8 @@ target_compile_definitions(almanac_planted PRIVATE ALMANAC_PLANTED)
 target_compile_options(almanac_planted PRIVATE ${ALMANAC_WARNINGS})
 target_link_libraries(almanac_planted PUBLIC almanac_daemon almanac almanac_raft_log)
 almanac_precompile(almanac_planted almanac_common_headers)
-almanac_test(cluster_teeth_test SOURCES cluster_teeth_test.cc hunt.cc
-  DEPS almanac_planted almanac_sim_cluster LABELS sim long TIMEOUT 900)
+almanac_test(cluster_teeth_test TIER ci PRESETS release SOURCES cluster_teeth_test.cc hunt.cc
+  DEPS almanac_planted almanac_sim_cluster LABELS sim TIMEOUT 900)
 
 # Ordinary test programs, linked again with the planted objects, for the bugs that the simulation does not catch.
 add_executable(planted_cases)

@@ -8,7 +8,7 @@ almanac_library(raft_transport
           snapshot_receiver.cc snapshot_sender.cc tcp_transport.cc
   DEPS almanac_consensus almanac_base almanac_tls
   PRIVATE_DEPS OpenSSL::Crypto)
-almanac_test(raft_transport_test PROGRAM consensus_tests ALSO_WITH_TLS
+almanac_test(raft_transport_test PROGRAM consensus_tests PRESETS release asan tsan ALSO_WITH_TLS release asan tsan
   SOURCES dial_test.cc frame_test.cc handshake_test.cc snapshot_stream_test.cc tcp_transport_test.cc
           tls_transport_test.cc
   DEPS almanac_kit_certificates almanac_raft_transport OpenSSL::Crypto

@@ -5,5 +5,5 @@ almanac_library(server_orders
           plan_warnings.cc reachability.cc settled_census.cc stray_tasks.cc whole_moves.cc
   DEPS almanac_server_disks almanac_server_membership almanac_server_placement almanac_server_shards almanac_server_verify)
 
-almanac_test(shard_moves_test PROGRAM shard_tests
+almanac_test(shard_moves_test PROGRAM shard_tests PRESETS release asan tsan
   SOURCES shard_moves_test.cc DEPS almanac_server_orders almanac_testing)

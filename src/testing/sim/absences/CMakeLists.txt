@@ -1,10 +1,10 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-almanac_test(absences_test OPTIMIZED SOURCES absences_test.cc LABELS sim
+almanac_test(absences_test OPTIMIZED TIER slow SOURCES absences_test.cc LABELS sim
   DEPS almanac_gateway almanac_http_json almanac_server_gateways almanac_server_disks almanac_server_verify almanac_sim_http almanac_testing)
 if(ALMANAC_TESTS AND NOT ALMANAC_SANITIZE)
-  add_custom_target(absence_seeds_test)
-  add_dependencies(absence_seeds_test absences_test)
-  almanac_test_row(absence_seeds_test "sim;long" 3600 absences_test --gtest_filter=*AtRandom)
-  set_tests_properties(absence_seeds_test PROPERTIES ENVIRONMENT ALMANAC_SEEDS=10000)
+  almanac_test_row(absence_seeds_test TIER all LABELS sim TIMEOUT 3600 ENVIRONMENT ALMANAC_SEEDS=10000
+                   COMMAND absences_test --gtest_filter=*AtRandom)
+  math(EXPR first_seed "1000 * ${ALMANAC_SAMPLE_TENTH} + 1")
+  almanac_sample(absence_seeds_test TIER release ENVIRONMENT ALMANAC_FIRST_SEED=${first_seed} ALMANAC_SEEDS=1000)
 endif()
