@@ -59,12 +59,12 @@ class EarlyElections(kit.Case):
         self.kill_leaders(2, EARLY)
 
     def test_with_one_server_of_the_last_release(self):
-        self.place()[0].bin_dir = released.programs(released.LEVEL_11)
+        self.place()[0].bin_dir = released.programs(released.LAST)
         self.kill_leaders(4, 20)
 
     def test_with_two_servers_of_the_last_release(self):
         for node in self.place()[:2]:
-            node.bin_dir = released.programs(released.LEVEL_11)
+            node.bin_dir = released.programs(released.LAST)
         self.kill_leaders(4, 20)
 
     def test_a_living_leader_behind_a_firewall_confirms_no_lease_and_no_read(self):

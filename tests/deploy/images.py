@@ -5,14 +5,16 @@ import hashlib
 import io
 import json
 import os
+import re
 import shutil
 import tarfile
 
-from kit import bare_layer, data_node
+from kit import DEPLOY, bare_layer, data_node
 
 META = "docker.io/library/almanac-meta"
+CHART_TAG = re.search(r"image: almanac-meta:(\S+)", (DEPLOY / "helm/almanac/values.yaml").read_text())[1]
 #: The chart's, a newer one, the manifests', and that of the reference's chart.
-META_TAGS = ("0.9.0", "next", "latest", "1.8.11-c1.2.0-meta")
+META_TAGS = (CHART_TAG, "next", "latest", "1.8.11-c1.2.0-meta")
 DATA = "docker.io/chengshiwen/influxdb:1.8.11-c1.2.0-data"
 WITHOUT_SHELL = "localhost/influxd:latest"
 PAUSE = "localhost/pause:latest"

@@ -143,7 +143,7 @@ class Released(release.Case):
 
 
 class LastReleased(Released):
-    commit, version = released.LEVEL_11, "0.8.0"
+    commit, version = released.VERSION_0_9, "0.9.0"
     is_together = True
 
 
