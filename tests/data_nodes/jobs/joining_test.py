@@ -48,10 +48,16 @@ def churn(number):
 
 
 class Case(job_kit.JobCase):
-    def start_upload(self, source, heir):
-        """Returns a move whose upload has begun."""
+    def move_with_backlog(self, source, heir, backlog):
+        """Starts a move, and writes `backlog` during its upload. The heir is stopped meanwhile, because on a busy
+        machine the copy could otherwise join before the write arrives."""
         job = self.start_move(source, heir)
         pc.wait_for("the upload runs", lambda: " sent" in self.job(job)["waiting"], 60, 0.05)
+        heir.pause()
+        try:
+            source.write(DATABASE, backlog)
+        finally:
+            heir.resume()
         return job
 
     def wait_joining(self, job):
@@ -64,8 +70,7 @@ class Backfill(Case):
         (source,) = self.begin(keys=KEYS)
         source.write(DATABASE, bulk()[:500])
         heir = self.add()
-        job = self.start_upload(source, heir)
-        source.write(DATABASE, lines(range(1000, 1000 + BACKLOG)))
+        job = self.move_with_backlog(source, heir, lines(range(1000, 1000 + BACKLOG)))
 
         def has_ended():
             state = self.job(job)
@@ -128,8 +133,7 @@ class Backups(Case):
         (source,) = self.begin(keys=KEYS)
         source.write(DATABASE, bulk()[:500] + [f"old v=1i {START + n}" for n in range(BACKLOG)])
         heir = self.add()
-        job = self.start_upload(source, heir)
-        source.write(DATABASE, [f"old v=2i {START + n}" for n in range(BACKLOG)])
+        job = self.move_with_backlog(source, heir, [f"old v=2i {START + n}" for n in range(BACKLOG)])
         with writing(source, churn):
             self.wait_joining(job)
             self.cluster.must("jobs", "pause", str(job))
@@ -179,8 +183,7 @@ class ContinuousQueries(Case):
         self.assertEqual(list(data_node.continuous_query_runners(cluster.data, 150)), [heir])
         start = downsample_kit.next_boundary()
         with writing(source, lambda number: [*churn(number), downsample_kit.line()]):
-            job = self.start_upload(source, heir)
-            source.write(DATABASE, [f"backfill v=1i {START + n}" for n in range(BACKLOG)])
+            job = self.move_with_backlog(source, heir, [f"backfill v=1i {START + n}" for n in range(BACKLOG)])
             self.wait_joining(job)
             pc.wait_for("the move ends", lambda: self.job(job)["finished"], 240, 0.5)
             end = downsample_kit.next_boundary()

@@ -22,8 +22,7 @@ class ThinLink(joining_test.Case):
         source.write(DATABASE, bulk()[:20])
         cluster.add(heir)
         cluster.spread_out(Link(30, 2))
-        job = self.start_upload(source, heir)
-        source.write(DATABASE, wide_points(range(9000)))
+        job = self.move_with_backlog(source, heir, wide_points(range(9000)))
         with joining_test.writing(source, joining_test.churn):
             self.wait_joining(job)
             status = " ".join(cluster.ctl("status").stdout.split())
