@@ -50,7 +50,7 @@ endfunction()
 # answers/
 almanac_scenario(moving_answers_test TIMEOUT 1800 FAKE all REAL release)
 almanac_scenario(placement_test TIMEOUT 900 FAKE all REAL real)
-almanac_scenario(truncation_test TIMEOUT 120 FAKE all REAL real)
+almanac_scenario(truncation_test TIMEOUT 120 FAKE quick REAL real)
 # The fake computes no query results.
 almanac_scenario(answers_test TIMEOUT 3600 REAL release)
 
@@ -98,7 +98,7 @@ almanac_scenario(hidden_points_test TIMEOUT 600 FAKE all REAL release)
 # The fake counts no failed writes.
 almanac_scenario(unseen_copies_test TIMEOUT 400 REAL release)
 almanac_scenario(index_test TIMEOUT 900 FAKE all REAL release)
-almanac_scenario(loss_verdicts_test TIMEOUT 600 FAKE release REAL release)
+almanac_scenario(loss_verdicts_test TIMEOUT 600 FAKE ci REAL real)
 almanac_scenario(lost_shards_test TIMEOUT 600 FAKE all REAL release)
 almanac_scenario(node_faults_test TIMEOUT 180 FAKE all REAL real)
 almanac_scenario(refill_waits_test TIMEOUT 900 FAKE all REAL release)
