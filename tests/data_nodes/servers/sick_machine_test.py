@@ -95,10 +95,11 @@ class Network(unittest.TestCase):
             kit.prepare(cluster)
             kit.lead_from(cluster, cluster.nodes[leader])
             cut(net)
-            began, label = time.monotonic(), f"{cut.__name__}_{leader}"
             writer = pc.Writer(cluster.nodes[1:])
             for _ in range(commands):
                 writer.write(harness.create("d"))
+            # Until these commands have stalled the server, its data nodes are not affected.
+            began, label = time.monotonic(), f"{cut.__name__}_{leader}"
             kit.await_work(cluster.data, began, kit.WORKS_AGAIN, label)
             kit.await_new_first(cluster, began, label)
 
