@@ -135,6 +135,9 @@ class Network(unittest.TestCase):
         if not scenario.REAL:
             # The fake probes every 60 s, and takes the number of probes from this namespace's settings.
             network.run("sysctl", "net.ipv4.tcp_keepalive_probes=1")
+        # Keep-alive does not apply to a request that the machine never acknowledged, which is possible on a busy
+        # machine. By default it is sent again for 15 minutes; this makes it 100 s.
+        network.run("sysctl", "net.ipv4.tcp_retries2=8")
         with networked_cluster() as (cluster, net):
             node = attach(cluster)
             kit.prepare(cluster)
