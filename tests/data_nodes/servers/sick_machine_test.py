@@ -95,10 +95,11 @@ class Network(unittest.TestCase):
             kit.prepare(cluster)
             kit.lead_from(cluster, cluster.nodes[leader])
             cut(net)
-            began, label = time.monotonic(), f"{cut.__name__}_{leader}"
             writer = pc.Writer(cluster.nodes[1:])
             for _ in range(commands):
                 writer.write(harness.create("d"))
+            # Until these commands have stalled the server, its data nodes are not affected.
+            began, label = time.monotonic(), f"{cut.__name__}_{leader}"
             kit.await_work(cluster.data, began, kit.WORKS_AGAIN, label)
             kit.await_new_first(cluster, began, label)
 
@@ -134,6 +135,9 @@ class Network(unittest.TestCase):
         if not scenario.REAL:
             # The fake probes every 60 s, and takes the number of probes from this namespace's settings.
             network.run("sysctl", "net.ipv4.tcp_keepalive_probes=1")
+        # Keep-alive does not apply to a request that the machine never acknowledged, which is possible on a busy
+        # machine. By default it is sent again for 15 minutes; this makes it 100 s.
+        network.run("sysctl", "net.ipv4.tcp_retries2=8")
         with networked_cluster() as (cluster, net):
             node = attach(cluster)
             kit.prepare(cluster)
