@@ -234,7 +234,10 @@ almanac_scenario(status_mistakes_test TIMEOUT 900 REAL real ARGS --gateways)
 almanac_scenario(gateway_streams_test TIMEOUT 1200 REAL release ARGS --gateways)
 almanac_scenario(gateway_lease_test SCRIPT continuous_queries_test TIMEOUT 400 REAL real
                  ARGS -k its_gateway --gateways)
-almanac_scenario(gateway_queries_test SCRIPT generated_queries_test TIMEOUT 2400 REAL release ARGS --gateways)
+almanac_scenario(gateway_queries_test SCRIPT generated_queries_test TIMEOUT 2400 REAL release
+                 ARGS Healthy Faults --gateways)
+almanac_scenario(gateway_kills_test SCRIPT generated_queries_test TIMEOUT 2400 REAL all ARGS HundredKills --gateways)
+almanac_scenario(leader_changes_test TIMEOUT 1800 REAL release ARGS --gateways)
 almanac_scenario(gateway_reboot_test SCRIPT reboot_test TIMEOUT 3600 REAL release PROCESSORS 1
                  ARGS -k behind_gateways -k every_host --gateways)
 almanac_scenario(gateway_matrix_test SCRIPT matrix_test TIMEOUT 1200 REAL all PROCESSORS 1 ARGS --minutes 5 --gateways)

@@ -11,6 +11,14 @@ almanac_test_row(docs_quick_start_test TIER quick TIMEOUT 180 LABELS cluster
           --bin $<TARGET_FILE_DIR:influxd-meta>
           --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>)
 
+if(NOT ALMANAC_SANITIZE)
+  almanac_test_row(docs_readme_packages_test TIER release TIMEOUT 900 MAY_SKIP LABELS cluster
+    COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/quick_start_test.py --packages
+            --bin $<TARGET_FILE_DIR:influxd-meta>
+            --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:influxd-gateway>
+            $<TARGET_FILE:almanac-fake-data-node> ${CMAKE_BINARY_DIR}/bundle/THIRD_PARTY_CRATES.txt)
+endif()
+
 # The script ignores the programs after its first argument; they tell the test plan what to build.
 almanac_test_row(real_nodes_demo_test TIER real TIMEOUT 400 MAY_SKIP LABELS real-nodes
   COMMAND sh -c [[test -n "$ALMANAC_DATA_NODE" || exit 77 && exec python3 -B "$0" --bin "$1"]]

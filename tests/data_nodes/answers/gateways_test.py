@@ -116,7 +116,9 @@ class UnknownQueues(Case):
                                        HTTPAddr=self.enterContext(harness.serving(Failing)))
             pc.wait_for("the warning", lambda: "handoff-unknown" in self.cluster.ctl("status").stdout, 60, 0.3)
         returned, other, asker = self.begin_with_returned_node(1, break_statistics)
-        self.wait_readiness(returned, "ok")
+        pc.wait_for("the sender is named", lambda: "may still wait on"
+                    in " ".join(self.cluster.ctl("status", "-v").stdout.split()), 60, 0.3)
+        self.wait_readiness(returned, "catching-up")
         time.sleep(1)  # A lifted verdict would now have reached the gateway.
         self.assertEqual({asker.count(DATABASE) for _ in range(30)}, {30})
         other.kill()
