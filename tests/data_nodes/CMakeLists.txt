@@ -112,7 +112,8 @@ almanac_scenario(power_cut_xfs_test SCRIPT power_cut_test TIMEOUT 1800 REAL rele
 # jobs/
 # The fake cannot count a range of time.
 almanac_scenario(busy_moves_test TIMEOUT 3600 REAL release ARGS BelowHalfTheRate DuringTheRounds)
-almanac_scenario(large_moves_test SCRIPT busy_moves_test TIMEOUT 3600 REAL release ARGS LikeTenGigabytes)
+# It needs a core, or else the client outruns the merge.
+almanac_scenario(large_moves_test SCRIPT busy_moves_test TIMEOUT 3600 REAL release PROCESSORS 1 ARGS LikeTenGigabytes)
 almanac_scenario(joining_test TIMEOUT 1800 REAL release)
 almanac_scenario(thin_link_test TIMEOUT 600 REAL real)
 # The fake does not compact by levels.
