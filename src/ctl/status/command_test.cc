@@ -208,6 +208,19 @@ Note: no lease [idle]
   EXPECT_THAT(Ask({"-v"}).out, HasSubstr("[split]\n  gather it\n      gather\n"));
 }
 
+TEST_F(CtlStatus, TheFirstLineMentionsAMaintenance) {
+  const boost::json::value note = boost::json::parse(
+      R"({"code":"maintenance","text":"server m1:8091 is in maintenance until 12:00, and is down"})");
+  status_["notes"] = boost::json::array{note, boost::json::object{{"code", "split"}}};
+  Serve();
+  EXPECT_THAT(Ask().out, StartsWith("OK: servers: 1 of 1 up; data nodes: 1 of 1 up; server m1:8091 "
+                                    "is in maintenance\n"));
+  status_["notes"].as_array().push_back(note);
+  AddReason("warning", "a replica is lost");
+  EXPECT_THAT(Ask().out,
+              StartsWith("WARNING: a replica is lost [c]; 2 nodes are in maintenance\n"));
+}
+
 TEST_F(CtlStatus, SaysWhatItDidNotCheckWithoutAWarning) {
   status_["unchecked"] = boost::json::array{"failed writes", "hinted handoff", "clocks"};
   Serve();

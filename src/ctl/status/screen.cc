@@ -174,6 +174,16 @@ bool ErasePrematureCommands(boost::json::object* cause) {
   return has_erased;
 }
 
+/// The end of the first line, as in "; server m1:8091 is in maintenance". Empty if no node is.
+std::string MaintenanceText(const boost::json::object& status) {
+  StatusItems notes = JsonObjects(status, "notes");
+  std::erase_if(notes, [](const auto& note) { return JsonText(note, "code") != "maintenance"; });
+  if (notes.empty()) return "";
+  if (notes.size() > 1) return "; " + std::to_string(notes.size()) + " nodes are in maintenance";
+  const std::string text = JsonText(notes.front(), "text");
+  return "; " + text.substr(0, text.find(" until "));
+}
+
 class StatusScreen {
  public:
   StatusScreen(const boost::json::object& status, const ScreenOptions& options, std::ostream& out)
@@ -186,8 +196,9 @@ class StatusScreen {
     const StatusItems causes =
         JsonObjects(status_, status_.contains("causes") ? "causes" : "reasons");
     if (causes.empty()) {
-      out_ << VerdictLine(JsonText(status_, "verdict"),
-                          "servers: " + StatesText(servers) + "; data nodes: " + StatesText(nodes))
+      out_ << VerdictLine(JsonText(status_, "verdict"), "servers: " + StatesText(servers) +
+                                                            "; data nodes: " + StatesText(nodes) +
+                                                            MaintenanceText(status_))
            << "\n";
     }
     PrintCauses(causes);
@@ -253,7 +264,9 @@ class StatusScreen {
     if (at == 0) {
       const std::string others =
           causes.size() == 1 ? "" : " (and " + FormatCount(causes.size() - 1, "more problem") + ")";
-      PrintFitted(VerdictLine(JsonText(status_, "verdict"), text_of(cause) + others), block);
+      PrintFitted(VerdictLine(JsonText(status_, "verdict"),
+                              text_of(cause) + others + MaintenanceText(status_)),
+                  block);
     } else {
       PrintWrapped(JsonText(cause, "verdict") + ": " + text_of(cause), block);
     }
