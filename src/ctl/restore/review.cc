@@ -8,6 +8,7 @@
 #include <span>
 #include <utility>
 
+#include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "datanode/marker.h"
 #include "model/backups/restores.h"
@@ -17,6 +18,7 @@ namespace {
 
 /// Of the shards with doubts, this many are named.
 constexpr std::size_t kDoubtsNamedMax = 20;
+constexpr std::size_t kSinglePoliciesNamedMax = 3;
 
 /// The marker of a disk does not count, because no restore assigns such an id. 0 if there is none.
 ShardId HighestShardOf(const std::map<ShardId, datanode::HeldShard>& listing) {
@@ -49,6 +51,21 @@ void ReviewArchives(const backup::SavedBackup& saved, const backup::RestoreSelec
                            FormatBytes(review.bytes - bytes_before) + ")");
   }
   review.source = std::to_string(source.Finish().value);
+}
+
+/// A single InfluxDB has one replica of everything, and a restore keeps that unless -newrf is set.
+void ReviewReplicas(const backup::RestoreSelection& selection, const RestoreTarget& target,
+                    RestoreReview& review) {
+  if (selection.options.replicas || target.nodes.size() < 2) return;
+  std::vector<std::string> names;
+  for (const model::RestoredDatabase& database : selection.databases) {
+    for (const model::RestoredPolicy& policy : database.policies) {
+      if (policy.replica_n < 2) names.push_back(database.name + "." + policy.name);
+    }
+  }
+  if (names.empty()) return;
+  review.would.push_back("keep only one replica of " + AbridgeList(names, kSinglePoliciesNamedMax) +
+                         ", so a lost disk loses points; for two replicas, add -newrf 2");
 }
 
 /// Needs the review's archives and unrestored items.
@@ -102,14 +119,17 @@ void ReviewNames(const backup::SavedBackup& saved, const backup::RestoreSelectio
   const bool may_rebuild = selection.options.database.empty() && saved.manifest.is_almanacs() &&
                            saved.manifest.selection == backup::Selection() &&
                            saved.manifest.cluster_id != target.state.cluster_id;
-  const std::string rebuild =
-      may_rebuild
-          ? "to rebuild the backup's cluster, drop the database and add -cluster; otherwise "
-          : "";
+  std::string first_choice;
+  if (may_rebuild) {
+    first_choice =
+        "to rebuild the backup's cluster, drop the database and add -cluster; otherwise ";
+  } else if (selection.options.database.empty() && !saved.manifest.is_almanacs()) {
+    first_choice = "to move a single node here, see docs/move_from_single_node.md; otherwise ";
+  }
   for (const model::RestoredDatabase& database : selection.databases) {
     if (target.state.databases.Find(database.name) == nullptr) continue;
     review.against.push_back({false, "database " + database.name + " already exists",
-                              rebuild +
+                              first_choice +
                                   "restore it under another name with -db and -newdb, or write its "
                                   "points into the live database: " +
                                   target.merge_command(database.name)});
@@ -198,6 +218,7 @@ RestoreReview ReviewRestore(const backup::SavedBackup& saved,
   review.warnings.insert(review.warnings.end(), selection.warnings.begin(),
                          selection.warnings.end());
   ReviewArchives(saved, selection, review);
+  ReviewReplicas(selection, target, review);
   if (selection.options.is_cluster) {
     // Existing users and roles are replaced, so they keep nothing out.
     review.unrestored = backup::FindUnrestoredItems(saved, selection, model::PublicState(), {});

@@ -77,6 +77,8 @@ class MoveFromSingleNode(unittest.TestCase):
 
             dry_run = ("restore", "-dry-run", os.fspath(directory))
             self.assertNotIn("does not list", cluster.ctl(*dry_run).stderr)
+            self.assertIn("Would keep only one replica of db.rp, earlier.rp, so a lost disk", cluster.must(*dry_run))
+            self.assertNotIn("one replica", cluster.must(*dry_run, "-newrf", "1"))
             for manifest in directory.glob("*.manifest"):
                 text = manifest.read_text()
                 edited = json.loads(text)
@@ -87,6 +89,7 @@ class MoveFromSingleNode(unittest.TestCase):
                 manifest.write_text(text)
 
             self.assertIn("Restored 2 databases", cluster.must("restore", "-newrf", "2", "-y", os.fspath(directory)))
+            self.assertIn("docs/move_from_single_node.md", cluster.ctl(*dry_run).stderr)
             for database, count in (("db", 6 * (40 * 2 + 30 * 3)), ("earlier", 6 * 40 * 5)):
                 expected = {(row["series"], row["host"], field, row["time"]):
                             value.encode() if isinstance(value, str) else value
