@@ -117,9 +117,19 @@ class Production(unittest.TestCase):
     def wait_for_ok(self):
         pc.wait_for("the status is ok", lambda: not self.admin.attempt("influxd-ctl status").returncode, 120, 1)
 
+    def assert_gateway(self, name):
+        self.hosts[name].shell("systemctl is-active influxd-gateway-refusal.socket\n"
+                               "systemctl is-enabled influxd-gateway")
+        pc.wait_for(f"{name} has a verdict", lambda: "\nalmanac_gateway_has_verdict 1" in self.admin.shell(
+            f"{CURL} https://{name}:8088/metrics"), 30, 0.5)
+
     def test_the_last_step_reports_ok_and_omits_no_check(self):
         self.assertRegex(self.outputs[-1], r"^OK")
         self.assertNotIn("Not checked", self.outputs[-1])
+
+    def test_each_gateway_has_the_refusal_and_reaches_the_leader(self):
+        for name in DATAS:
+            self.assert_gateway(name)
 
     def test_the_load_balancer_serves_queries(self):
         pc.wait_for("a query through the load balancer counts points", lambda: self.count(BALANCER) > 0, 30, 0.5)
@@ -136,6 +146,7 @@ class Production(unittest.TestCase):
         follow("production_shell.md", self.admin, self.hosts, "Add a data node later")
         self.assertIn("server data3:8088 data3:8086 verifyhost data3\n", balanced())
         pc.wait_for("a query through the new node counts points", lambda: self.count(LATER) > 0, 30, 0.5)
+        self.assert_gateway(LATER)
         self.wait_for_ok()
         follow("production_shell.md", self.admin, self.hosts, "Retire a data node")
         self.assertNotIn(LATER, self.admin.shell("influxd-ctl show"))
