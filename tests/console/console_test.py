@@ -193,7 +193,7 @@ class Console(unittest.TestCase):
                 page.wait_text(".reason", "critical", "have not responded", "no readable replica", "fewer replicas")
                 self.assertEqual(len(page.texts(".reason:not(.idle)")), 1)
                 self.assertEqual(page.texts('[aria-label="Notes"]'), [])
-                page.click(".notes button", "Show 1 note")
+                page.click(".notes button", "Show 2 notes")
                 page.wait_text('[aria-label="Notes"]', "database db have different owners", "placement together")
                 self.assertNotIn("-force", page.driver.page_source)
                 page.click(".danger button", "last resort")
@@ -231,7 +231,8 @@ class Console(unittest.TestCase):
                 self.assertRegex(shown[0], rf"^WARNING: host {host} has not responded for \d+ \w+ \[data-node-down\]$")
                 self.assertEqual([line for line in shown if len(line) > 80 or line.startswith("warning")], [])
                 self.assertEqual({reason["code"] for reason in cluster.leader(cluster.nodes[:2]).get_json(
-                    "/cluster-status")["reasons"]}, {"data-node-down", "peer-down", "shards-under-replicated"})
+                    "/cluster-status")["reasons"]} - {"data-nodes-waiting"},  # That one ends after 30 s.
+                                 {"data-node-down", "peer-down", "shards-under-replicated"})
                 first.write("few", f"m v=1 {START + 1}")
                 self.assertEqual(first.count("few"), 41)
                 dead.resume()

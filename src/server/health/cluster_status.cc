@@ -16,6 +16,7 @@
 #include "server/fitness/standing.h"
 #include "server/health/node_reasons.h"
 #include "server/health/notes.h"
+#include "server/health/waiting_nodes.h"
 #include "server/leases/querier_advice.h"
 
 namespace almanac::server {
@@ -230,16 +231,21 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
     if (!server.is_up) std::erase(health.silent_nodes, server.http_address);
   }
   status.servers_down_for_maintenance = ExcuseServers(facts, &health);
+  std::optional<HealthReason> wait;
   // A server without a leader may have old metadata.
-  if (!health.leader_http.empty()) status.reasons = LostShardReasons(*facts.cluster, census);
+  if (!health.leader_http.empty()) {
+    status.reasons = LostShardReasons(*facts.cluster, census);
+    status.notes = StatusNotes(facts, status.servers);
+    wait = FindWaitingNodes(facts, status.servers, &health.silent_nodes);
+  }
   for (HealthReason& reason : Assess(health).reasons) status.reasons.push_back(std::move(reason));
+  if (wait) (wait->verdict == Verdict::kOk ? status.notes : status.reasons).push_back(*wait);
   for (HealthReason& reason : DataNodeReasons(facts)) status.reasons.push_back(std::move(reason));
   for (HealthReason& reason : ClockReasons(facts)) status.reasons.push_back(std::move(reason));
   for (const HealthReason& reason : facts.refused_expiries) status.reasons.push_back(reason);
   if (std::ranges::any_of(census.nodes, &DataNodeReport::is_unresolved)) BlameDnsFirst(&status);
   AddUnregistered(facts, &status.reasons);
   AddCertificates(facts, &status);
-  if (!health.leader_http.empty()) status.notes = StatusNotes(facts, status.servers);
   AddUnsafeQueriers(facts, &status);
   std::ranges::stable_sort(status.reasons, std::greater<>(), SeverityOf);
   if (!status.reasons.empty()) status.verdict = SeverityOf(status.reasons.front());

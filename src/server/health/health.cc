@@ -216,7 +216,8 @@ void AddOwn(const HealthFacts& facts, std::vector<HealthReason>* out) {
   if (!facts.silent_nodes.empty()) {
     out->push_back(
         {Verdict::kDegraded, "silent-nodes",
-         "no announcement within announcement-expiration from " + FormatList(facts.silent_nodes),
+         "these nodes have stopped announcing themselves to the meta servers: " +
+             FormatList(facts.silent_nodes),
          "start those that are down, and check that the others reach this server's HTTP port; "
          "if a meta server's host has just gone down, see "
          "docs/troubleshooting.md#data-nodes-hang-after-a-meta-servers-machine-vanished"});

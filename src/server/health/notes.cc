@@ -192,6 +192,16 @@ void AddSingleReplicas(const model::Cluster& cluster, std::vector<HealthReason>*
        .statements = std::move(statements)});
 }
 
+/// Two servers have no majority without each other, so they tolerate no more than one does.
+void AddFewServers(const std::vector<ServerStatus>& servers, std::vector<HealthReason>* out) {
+  if (servers.size() > 2) return;
+  out->push_back({.code = "too-few-servers",
+                  .text = "the cluster has only " + FormatCount(servers.size(), "meta server") +
+                          ", so one failure stops schema changes and writes to new shard groups",
+                  .advice = "run three meta servers on different hosts; add each with influxd-ctl "
+                            "add-meta"});
+}
+
 void AddBackupDoubts(const model::Cluster& cluster, std::vector<HealthReason>* out) {
   const std::optional<model::DoubtfulBackup>& backup = model::RestoresOf(cluster).doubtful;
   if (!backup) return;
@@ -302,6 +312,7 @@ std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
   AddBackupDoubts(*facts.cluster, &notes);
   AddRestoredShards(facts, &notes);
   AddSingleReplicas(*facts.cluster, &notes);
+  AddFewServers(servers, &notes);
   return notes;
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/text/ages.h"
 #include "base/text/lists.h"
+#include "server/health/waiting_nodes.h"
 
 namespace almanac::server {
 namespace {
@@ -17,8 +18,6 @@ namespace {
 constexpr std::size_t kOutageNamesMax = 5;
 
 using DownNodes = std::vector<const DataNodeReport*>;
-
-std::string HostPartOf(const std::string& address) { return address.substr(0, address.rfind(':')); }
 
 std::set<std::string> FindDownHosts(const DownNodes& down, const CensusReport& census,
                                     const std::vector<ServerStatus>& servers) {
@@ -28,14 +27,9 @@ std::set<std::string> FindDownHosts(const DownNodes& down, const CensusReport& c
     const auto is_there = [&](const ServerStatus& at) {
       return HostPartOf(at.http_address) == host;
     };
-    if (std::ranges::any_of(servers, is_there)) hosts.insert(host);
-  }
-  for (const ServerStatus& server : servers) {
-    if (server.is_up) hosts.erase(HostPartOf(server.http_address));
-  }
-  for (const DataNodeReport& node : census.nodes) {
-    if (node.state != DataNodeState::kDown || node.is_refused) {
-      hosts.erase(HostPartOf(node.node.tcp_address));
+    if (std::ranges::any_of(servers, is_there) &&
+        !DoesHostRespond(node->node.tcp_address, census, servers)) {
+      hosts.insert(host);
     }
   }
   return hosts;
@@ -69,7 +63,7 @@ std::string OutageText(const DownNodes& down, const std::set<std::string>& hosts
          " not responded for " + SilenceText(down, census);
 }
 
-const char* ImpactOnClients(const CensusReport& census) {
+const char* ImpactOnClients(const CensusReport& census, bool may_nodes_wait) {
   const auto is_down = [](const DataNodeReport& node) {
     return node.state == DataNodeState::kDown;
   };
@@ -78,11 +72,33 @@ const char* ImpactOnClients(const CensusReport& census) {
     return "some shards have no complete replica left, so queries can fail or miss points, and "
            "writes to those shards can fail";
   }
+  if (may_nodes_wait) {
+    return "clients of the other data nodes can still query every shard, but some writes can "
+           "hang; a request that was under way can hang or fail";
+  }
   return "clients of the other data nodes can still query every shard, and write with consistency "
          "one or any; a request that was under way can hang or fail";
 }
 
+bool IsWaitOfNodes(const Cause& cause) { return cause.fault.code == kWaitingNodesCode; }
+
 }  // namespace
+
+std::string HostPartOf(const std::string& address) { return address.substr(0, address.rfind(':')); }
+
+bool DoesHostRespond(const std::string& address, const CensusReport& census,
+                     const std::vector<ServerStatus>& servers) {
+  const std::string host = HostPartOf(address);
+  const auto is_server_there = [&](const ServerStatus& server) {
+    return server.is_up && HostPartOf(server.http_address) == host;
+  };
+  const auto is_node_there = [&](const DataNodeReport& node) {
+    return (node.state != DataNodeState::kDown || node.is_refused) &&
+           HostPartOf(node.node.tcp_address) == host;
+  };
+  return std::ranges::any_of(servers, is_server_there) ||
+         std::ranges::any_of(census.nodes, is_node_there);
+}
 
 std::vector<Cause> ExplainOutage(std::vector<Cause> causes, const CensusReport& census,
                                  const std::vector<ServerStatus>& servers) {
@@ -102,7 +118,7 @@ std::vector<Cause> ExplainOutage(std::vector<Cause> causes, const CensusReport& 
   fault.text = OutageText(down, hosts, census);
   // Without a leader, this server's metadata may be old, and no shard group can be created.
   if (std::ranges::any_of(servers, &ServerStatus::is_leader))
-    outage->impact = ImpactOnClients(census);
+    outage->impact = ImpactOnClients(census, std::ranges::any_of(causes, IsWaitOfNodes));
   if (hosts.empty()) return causes;
   fault.advice =
       "check the power and the network of " + NameList("host", hosts, kOutageNamesMax) +
@@ -113,6 +129,10 @@ std::vector<Cause> ExplainOutage(std::vector<Cause> causes, const CensusReport& 
   };
   for (const Cause& cause : causes) {
     if (!is_on_down_host(cause)) continue;
+    if (IsWaitOfNodes(cause)) {
+      outage->effects.insert(outage->effects.begin(), cause.fault);
+      continue;
+    }
     outage->effects.emplace_back(cause.fault).text = "meta server " + cause.fault.text;
     std::ranges::copy(cause.fault.dangerous, std::back_inserter(fault.dangerous));
   }

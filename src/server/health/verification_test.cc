@@ -149,7 +149,10 @@ TEST(Verification, ASplitDatabaseWaitsForItsRefillInsteadOfARebalance) {
       tally.split = {"db" + std::to_string(shard.value())};
       report.shards = std::make_shared<const ShardTally>(tally);
       facts.health.census = std::make_shared<const CensusReport>(report);
-      return AssessCluster(facts).notes.back().commands;
+      for (const HealthReason& note : AssessCluster(facts).notes) {
+        if (note.code == "databases-split") return note.commands;
+      }
+      return std::vector<std::string>();
     };
     EXPECT_THAT(commands(), ElementsAre("influxd-ctl placement together", "influxd-ctl rebalance"));
     const std::string name = "db" + std::to_string(shard.value());

@@ -74,7 +74,7 @@ def watch(cluster, day):
 
 def false_complaints(values, complaints):
     """The true ones are required."""
-    true = {"databases-split"}
+    true = {"databases-split", "too-few-servers"}
     # The statistics need a password, which the leader sends only over HTTPS if the TCP port uses TLS.
     if {"http.pprof-auth-enabled", "coordinator.https-enabled"} <= set(values) and "http.https-enabled" not in values:
         true.add("handoff-unknown")

@@ -28,6 +28,10 @@ def codes(found: Status) -> set[str]:
     return {reason["code"] for reason in found["reasons"]}
 
 
+def note_codes(found: Status) -> list[str]:
+    return [each["code"] for each in found["notes"]]
+
+
 def note(found: Status, code: str) -> dict[str, Any] | None:
     return next((each for each in found["notes"] if each["code"] == code), None)
 

@@ -11,7 +11,7 @@ import scenario
 from certificate_kit import self_signed
 from job_kit import DATABASE, lines, numbers_on
 from scenario import data_node, pc
-from status_kit import codes, status, wait_status
+from status_kit import codes, note_codes, status, wait_status
 from volume_kit import VolumeCase
 
 
@@ -159,13 +159,13 @@ class Warnings(VolumeCase):
         self.cluster = self.enterContext(kit.Cluster(1))
         (node,) = self.cluster.begin(1, 1, data_node.Settings(continuous_query_interval="1h"))
         node.create_continuous_query(DATABASE)
-        self.assertEqual(status(self.cluster)["notes"], [])
-        found = wait_status(self.cluster, "the note", lambda found: found["notes"], 180, 5)
+        self.assertEqual(note_codes(status(self.cluster)), ["too-few-servers"])
+        found = wait_status(self.cluster, "the note", lambda found: len(found["notes"]) > 1, 180, 5)
         self.assertEqual((found["verdict"], found["notes"][0]["code"]), ("ok", "continuous-queries-idle"))
         self.assertIn("run-interval", found["notes"][0]["advice"])
         node.settings = kit.QUICK
         disk_kit.restart(node)
-        wait_status(self.cluster, "no note", lambda found: not found["notes"])
+        wait_status(self.cluster, "the note is gone", lambda found: note_codes(found) == ["too-few-servers"])
 
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@ import scenario
 from certificate_kit import cross_signed, self_signed
 from job_kit import DATABASE, lines
 from scenario import data_node, pc
-from status_kit import codes, note, status, wait_status
+from status_kit import codes, note, note_codes, status, wait_status
 
 
 class Case(gateway_kit.GatewayCase):
@@ -118,7 +118,7 @@ class Certificates(Case):
         self.assertIn("unknown authority", cut_off.gateway.tail())
         cut_off.gateway.kill()
         cut_off.gateway.start()
-        wait_status(self.cluster, "no note", lambda found: not found["notes"])
+        wait_status(self.cluster, "the note is gone", lambda found: note_codes(found) == ["too-few-servers"])
 
 
 class Events(Case):

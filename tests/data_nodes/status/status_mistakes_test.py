@@ -14,7 +14,7 @@ import scenario
 import tls_kit
 from job_kit import DATABASE
 from scenario import DAY, data_node, pc
-from status_kit import note, status, wait_status
+from status_kit import note, note_codes, status, wait_status
 
 
 class Replicas(tls_kit.TlsCase):
@@ -24,7 +24,7 @@ class Replicas(tls_kit.TlsCase):
             "monitor": {"store-enabled": True, "store-interval": "1s"}}))
         pc.wait_for("_internal exists", lambda: "_internal" in first.databases(), 60, 0.3)
         first.query("CREATE DATABASE x WITH DURATION 30d")
-        self.assertEqual(status(self.cluster)["notes"], [])
+        self.assertEqual(note_codes(status(self.cluster)), ["too-few-servers"])
         others = self.cluster.join_data(2, self.settings)
         first.query(r'CREATE DATABASE "y \"z" WITH DURATION 30d NAME "default"')
         first.query("CREATE DATABASE plain")
