@@ -178,6 +178,7 @@ almanac_scenario(wrong_clock_test TIMEOUT 400 FAKE all REAL real)
 # status/
 almanac_scenario(advice_test TIMEOUT 400 FAKE all REAL real)
 almanac_scenario(busy_shards_test TIMEOUT 600 FAKE all REAL release)
+almanac_scenario(vanished_server_test TIMEOUT 600 REAL release)
 almanac_scenario(conditions_test TIMEOUT 900 FAKE all REAL release)
 almanac_scenario(harmless_reads_test TIMEOUT 400 FAKE all REAL real)
 almanac_scenario(replica_health_test TIMEOUT 180 FAKE quick REAL quick real FAKE_PRESETS release tsan)

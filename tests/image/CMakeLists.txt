@@ -7,6 +7,7 @@ if(NOT COMMAND almanac_package_test)
 endif()
 
 almanac_package_test(image_test image_test.py TIER release TIMEOUT 900 LABELS cluster)
+almanac_package_test(move_test move_test.py TIER release TIMEOUT 1500 LABELS real-nodes)
 almanac_package_test(systemd_repair_test repair_units_test.py TIER release TIMEOUT 900 LABELS real-nodes)
 almanac_package_test(systemd_test systemd_test.py TIER release TIMEOUT 900 LABELS cluster)
 almanac_package_test(gateway_hosts_test gateway_hosts_test.py TIER release TIMEOUT 1500 LABELS real-nodes)
