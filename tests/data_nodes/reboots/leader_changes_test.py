@@ -14,7 +14,6 @@ import threading
 import time
 import unittest
 
-import downsample_kit
 import operator_kit as kit
 import querier_kit
 import scenario
@@ -274,8 +273,10 @@ class ContinuousQueries(Hosts, querier_kit.QuerierCase):
         x, y = self.cluster.data[:2]
         self.lead_on(sender)
         self.serving = [sender, y]
+        # The queries pause, and later read what x has missed.
+        self.cluster.must("maintenance", "start", x.tcp, "-for", "20s", "-delay", "0", "-wait", "20s")
         x.kill()
-        time.sleep(3 * downsample_kit.INTERVAL / 10**9)
+        time.sleep(20)
         x.start()
         self.serving = [y]
         self.cut_power(sender)
