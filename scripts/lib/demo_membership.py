@@ -110,11 +110,11 @@ def tell(cluster, story):
               "and add it again.")
     use_client_library(cluster, story)
     remove_and_add_again(cluster, story)
-    story.conclude("The library's cache showed its 50 changes at once.",
+    story.conclude("The client made 50 changes, and could read them from its cache at once.",
                    "The removed server erased its metadata, stayed out until `add-meta`, and then caught up.")
 
     story.begin("The majority of the meta servers is lost")
     story.did("Shrink the cluster to two servers, kill one, and run `influxd-meta recover` on the other.")
     recover_from_a_lost_quorum(cluster, story)
     story.conclude("Changes were refused with HTTP 503 until the recovery, and then succeeded again.",
-                   "The remaining server leads, and clients cannot mistake its state for an older one.")
+                   "The remaining server leads, and its metadata has a higher version than any that clients have seen.")
