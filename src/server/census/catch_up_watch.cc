@@ -3,6 +3,7 @@
 #include "server/census/catch_up_watch.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -253,7 +254,28 @@ class CatchUpWatch::Review {
         owed.push_back(shard);
       }
     }
+    // A queue is delivered only to its own target, and not to a copy that was filled from that.
+    for (const ShardId shard : debt.shards) {
+      if (std::ranges::binary_search(owed, shard)) continue;
+      for (const NodeId heir : HeirsOf(shard, debt)) report_.missed_writes.push_back({shard, heir});
+    }
     debt.shards = std::move(owed);
+  }
+
+  /// The shard's other owners that a job has filled since the node left, if the sender was away.
+  [[nodiscard]] std::vector<NodeId> HeirsOf(ShardId shard, const model::Debt& debt) const {
+    std::vector<NodeId> heirs;
+    const model::Absence its = model::ObservationsOf(cluster_).AbsenceOf(debt.sender);
+    const bool was_away = its.is_away() || its.returned_at > record_.left_at;
+    const model::ShardView view = model::FindShard(cluster_, shard);
+    if (!was_away || !view) return heirs;
+    if (!filled_) filled_ = CopiesFilledSince(cluster_, record_.left_at);
+    for (const model::ShardOwner& owner : *view.owners) {
+      if (owner.node_id != id_ && filled_->contains({shard, owner.node_id})) {
+        heirs.push_back(owner.node_id);
+      }
+    }
+    return heirs;
   }
 
   /// The debt's shards for which another owner may have more points than the node.
@@ -266,7 +288,9 @@ class CatchUpWatch::Review {
       const auto repair = repairs.find(shard.id);
       const bool is_repaired =
           repair != repairs.end() && repair->second->started_at > record_.returned_at;
-      if (record_.is_away() || !(is_repaired || AreReplicasEqual(shard))) {
+      // Copies that were all filled from this one are equal to it, whatever it lacks.
+      if (record_.is_away() || !(is_repaired || AreReplicasEqual(shard)) ||
+          HeirsOf(shard.id, debt).size() + 1 == shard.owners.size()) {
         shards.push_back(shard.id);
       }
     });
@@ -336,6 +360,8 @@ class CatchUpWatch::Review {
   Account& account_;
   model::Absence& record_;
   const model::Absence committed_;
+  /// Computed on first use, because it needs a pass over the tasks of all jobs.
+  mutable std::optional<std::set<std::pair<ShardId, NodeId>>> filled_;
 };
 
 void CatchUpWatch::Fill(CensusReport* report, const AbsenceSightings& sightings) {

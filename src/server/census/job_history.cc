@@ -42,6 +42,18 @@ std::map<NodeId, std::size_t> CountOpenRefills(const model::Cluster& cluster) {
   return counts;
 }
 
+std::set<std::pair<ShardId, NodeId>> CopiesFilledSince(const model::Cluster& cluster,
+                                                       std::int64_t time) {
+  std::set<std::pair<ShardId, NodeId>> copies;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    if (model::HasEnded(job->state) && job->advanced_at < time) continue;
+    job->tasks.ForEach([&](const auto& task) {
+      if (task->destination != NodeId()) copies.emplace(task->shard, task->destination);
+    });
+  }
+  return copies;
+}
+
 std::map<ShardId, const model::ShardJob*> LastRepairs(const model::Cluster& cluster) {
   using model::JobKind;
   using model::TaskKind;

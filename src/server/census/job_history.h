@@ -25,6 +25,10 @@ namespace almanac::server {
 /// Counts, for each node, the refills that have not ended or that will be retried.
 [[nodiscard]] std::map<NodeId, std::size_t> CountOpenRefills(const model::Cluster& cluster);
 
+/// The copies that a job has been filling at some time since `time`, in Unix nanoseconds.
+[[nodiscard]] std::set<std::pair<ShardId, NodeId>> CopiesFilledSince(const model::Cluster& cluster,
+                                                                     std::int64_t time);
+
 /// Maps each shard to the newest job that made its replicas equal or found them equal. The jobs
 /// live as long as `cluster`.
 [[nodiscard]] std::map<ShardId, const model::ShardJob*> LastRepairs(const model::Cluster& cluster);

@@ -157,9 +157,8 @@ void AddReturn(const DataNodeReport& node, fitness::Conditions is, NodeReasonLis
     lack = "hinted handoff for " + FormatCount(node.behind.size(), "shard") +
            " may still wait on " + FormatList(node.silent_senders) +
            ", whose queues cannot be read";
-    advice =
-        "bring that sender back or remove it, or run `influxd-ctl entropy repair` for the "
-        "shards that `show-shards -m` lists";
+    advice = "bring that sender back, or remove it if it is lost; if it owns none of " +
+             NameList("shard", node.behind, 5) + ", `influxd-ctl entropy repair SHARD` helps too";
   }
   out->Add(node.node.id,
            {.code = "data-node-catching-up",

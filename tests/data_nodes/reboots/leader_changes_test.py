@@ -206,6 +206,23 @@ class LeaderChanges(Hosts, unittest.TestCase):
         refused = self.ctl("maintenance", "start", self.y.tcp, "-wait", "0")
         self.assertRegex(refused.stdout + refused.stderr, "writes-missed|incomplete")
 
+    def test_a_copy_that_is_filled_from_an_owed_one_is_not_taken_for_complete(self):
+        self.begin(3)
+        self.x.kill()
+        self.y.write(DATABASE, lines(range(1, 101)))
+        self.y.kill()
+        self.x.start()
+        self.wait_status(f"may still wait on {self.y.tcp}")
+        self.cluster.must("heal", self.y.tcp, *kit.TO_THE_END)
+        self.wait_status(f"may still wait on {self.y.tcp}")
+        self.y.start()
+        pc.wait_for("x is ready", lambda: self.readiness(self.x) and len(numbers_on(self.x)) == 101, 60, 0.3)
+        pc.wait_for("the warning", lambda: codes(status(self.cluster))
+                    & {"data-node-writes-missed", "replicas-incomplete"}, 30, 0.3)
+        self.assertNotEqual(self.ctl("maintenance", "start", self.x.tcp, "-wait", "0").returncode, 0)
+        self.cluster.must("heal", *kit.TO_THE_END)
+        self.assertEqual(numbers_on(self.sender), list(range(101)))
+
     def test_both_owners_catch_up_and_the_sender_is_paused(self):
         self.begin(60, others=2)
         self.cluster.create_database("other", 4)
@@ -269,7 +286,7 @@ class ContinuousQueries(Hosts, querier_kit.QuerierCase):
         if not (scenario.REAL and scenario.GATEWAYS):
             self.skipTest("it needs --nodes real and --gateways")
         self.dead = set()
-        _, sender = self.begin(2, servers=3, owners=2)
+        holder, sender = self.begin(2, servers=3, owners=2)
         x, y = self.cluster.data[:2]
         self.lead_on(sender)
         self.serving = [sender, y]
@@ -280,7 +297,10 @@ class ContinuousQueries(Hosts, querier_kit.QuerierCase):
         x.start()
         self.serving = [y]
         self.cut_power(sender)
+        self.server_of(sender).kill()  # The holder's requests for the lease must reach the next leader.
+        runs = holder.continuous_query_runs()
         time.sleep(25)
+        self.assertEqual(holder.continuous_query_runs(), runs, "the pause has ended")
         self.boot(sender)
         self.wait_all_fit()
         self.serving = list(self.cluster.data)
