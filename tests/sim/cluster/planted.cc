@@ -44,7 +44,7 @@ constexpr Bug kBugs[] = {
     {"SnapshotWithoutSessions", "a snapshot omits the ids of applied commands", 1},
     // Leases.
     {"ClusterTimeFromWallClock", "leases expire by the leader's wall clock", 1},
-    {"LeaseTakenAway", "a held lease is granted to another node", 48},
+    {"LeaseTakenAway", "a held lease is granted to another node", 4},
     {"LeaseNeverRenewed", "lease renewals are acknowledged but not logged", 1},
     {"TokenHandedOn", "a new lease holder gets the previous fencing token", 1},
     // Membership.
@@ -82,6 +82,13 @@ constexpr Bug kBugs[] = {
     {"StrayHidesLoss", "a shard with a stray copy is never lost", 0, "Absences.LostShardsAtRandom"},
     {"FirstListingProvesNothing", "a new leader overlooks a copy that has failed to open", 0,
      "Absences.LossesAtRandom"},
+    // The record of absences.
+    {"DebtDiesWithLeader", "a new leader forgets what a returned node is owed", 0,
+     "Absences.LeadersAtRandom"},
+    {"UnreadSenderOwesNothing", "a sender that cannot be read counts as having no queue", 0,
+     "Absences.LeadersAtRandom"},
+    {"LateWriteIsDebt", "a new leader takes any queue for a node that once restarted for a debt", 0,
+     "Absences.LeadersAtRandom"},
     // Engine adapter.
     {"PendingForgottenOnStepDown", "a deposed leader does not fail pending requests", 0,
      "All/RaftTraps.DoNotCloseWithGuards/LeadershipLostWhileCommandsWait"},
@@ -94,7 +101,7 @@ constexpr Bug kBugs[] = {
     {"TornFrameTakenAsWhole", "a partly written log frame is accepted", 0,
      "LogPower.WhatWasAcknowledgedSurvivesACutAtEveryOperation"},
     {"SnapshotNotSynced", "a snapshot is renamed before it is synced", 1},
-    {"CompactedWithoutSnapshot", "the log is compacted after a failed snapshot", 40},
+    {"CompactedWithoutSnapshot", "the log is compacted after a failed snapshot", 5},
 };
 
 }  // namespace
