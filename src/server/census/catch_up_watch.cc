@@ -3,6 +3,7 @@
 #include "server/census/catch_up_watch.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -160,6 +161,7 @@ class CatchUpWatch::Review {
     const bool flaps =
         account_.has_seen_return && report_.taken_at - account_.returned_at < kSteadyAfter;
     account_.flaps = flaps ? account_.flaps + 1 : 0;
+    if (!flaps) account_.flaps_since = report_.taken_at;
     // Followers tell two absences apart by this time.
     record_ = {id_, WallNow() + (WallNow() == record_.left_at ? 1 : 0), 0, 0, record_.debts};
     account_.backlogs.clear();
@@ -255,7 +257,28 @@ class CatchUpWatch::Review {
         owed.push_back(shard);
       }
     }
+    // A queue is delivered only to its own target, and not to a copy that was filled from that.
+    for (const ShardId shard : debt.shards) {
+      if (std::ranges::binary_search(owed, shard)) continue;
+      for (const NodeId heir : HeirsOf(shard, debt)) report_.missed_writes.push_back({shard, heir});
+    }
     debt.shards = std::move(owed);
+  }
+
+  /// The shard's other owners that a job has filled since the node left, if the sender was away.
+  [[nodiscard]] std::vector<NodeId> HeirsOf(ShardId shard, const model::Debt& debt) const {
+    std::vector<NodeId> heirs;
+    const model::Absence its = model::ObservationsOf(cluster_).AbsenceOf(debt.sender);
+    const bool was_away = its.is_away() || its.returned_at > record_.left_at;
+    const model::ShardView view = model::FindShard(cluster_, shard);
+    if (!was_away || !view) return heirs;
+    if (!filled_) filled_ = CopiesFilledSince(cluster_, record_.left_at);
+    for (const model::ShardOwner& owner : *view.owners) {
+      if (owner.node_id != id_ && filled_->contains({shard, owner.node_id})) {
+        heirs.push_back(owner.node_id);
+      }
+    }
+    return heirs;
   }
 
   /// The debt's shards for which another owner may have more points than the node.
@@ -268,7 +291,9 @@ class CatchUpWatch::Review {
       const auto repair = repairs.find(shard.id);
       const bool is_repaired =
           repair != repairs.end() && repair->second->started_at > record_.returned_at;
-      if (record_.is_away() || !(is_repaired || AreReplicasEqual(shard))) {
+      // Copies that were all filled from this one are equal to it, whatever it lacks.
+      if (record_.is_away() || !(is_repaired || AreReplicasEqual(shard)) ||
+          HeirsOf(shard.id, debt).size() + 1 == shard.owners.size()) {
         shards.push_back(shard.id);
       }
     });
@@ -292,27 +317,32 @@ class CatchUpWatch::Review {
     return !has_points || (is_clean && report_.HashOfListings(shard) == verdict->listings);
   }
 
+  /// Whether the committed record is left as it is, because it also covers the next absence.
+  [[nodiscard]] bool IsFlapping() const {
+    const auto is_named = [&](const model::Debt& debt) {
+      return std::ranges::count(committed_.debts, debt.sender, &model::Debt::sender) > 0;
+    };
+    return account_.flaps >= kFlapsRecorded && committed_.is_away() &&
+           (record_.is_away() || report_.taken_at - account_.returned_at < kSteadyAfter) &&
+           std::ranges::all_of(record_.debts, is_named);
+  }
+
   void Describe() {
     if (HasReading(node_) || CannotBeRead(node_)) account_.awaits_own_reading = false;
-    node_.awaits_queues = account_.awaits_own_reading;
+    const bool is_flapping = IsFlapping() && !committed_.debts.empty();
+    node_.awaits_queues = account_.awaits_own_reading || is_flapping;
     for (const model::Debt& debt : record_.debts) {
       node_.awaits_queues = node_.awaits_queues || debt.shards.empty();
       node_.behind.insert(debt.shards.begin(), debt.shards.end());
     }
     node_.is_catching_up = node_.awaits_queues || !node_.behind.empty();
     node_.owed_since = record_.is_away() ? report_.taken_at : account_.held_since;
+    if (is_flapping) node_.owed_since = account_.flaps_since;
   }
 
   [[nodiscard]] bool IsCommitDue() const {
     if (cluster_.feature_level() < model::Absence::kLevel || record_.left_at == 0) return false;
-    const auto is_named = [&](const model::Debt& debt) {
-      return std::ranges::count(committed_.debts, debt.sender, &model::Debt::sender) > 0;
-    };
-    if (account_.flaps >= kFlapsRecorded && committed_.is_away() &&
-        (record_.is_away() || report_.taken_at - account_.returned_at < kSteadyAfter) &&
-        std::ranges::all_of(record_.debts, is_named)) {
-      return false;
-    }
+    if (IsFlapping()) return false;
     model::Absence coarse = record_;
     for (model::Debt& debt : coarse.debts) {
       const auto old = std::ranges::find(committed_.debts, debt.sender, &model::Debt::sender);
@@ -333,6 +363,8 @@ class CatchUpWatch::Review {
   Account& account_;
   model::Absence& record_;
   const model::Absence committed_;
+  /// Computed on first use, because it needs a pass over the tasks of all jobs.
+  mutable std::optional<std::set<std::pair<ShardId, NodeId>>> filled_;
 };
 
 void CatchUpWatch::Fill(CensusReport* report, const AbsenceSightings& sightings) {

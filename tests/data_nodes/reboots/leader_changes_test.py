@@ -14,7 +14,6 @@ import threading
 import time
 import unittest
 
-import downsample_kit
 import operator_kit as kit
 import querier_kit
 import scenario
@@ -47,6 +46,7 @@ class Hosts:
 
     def cut_power(self, node):
         """Stopped processes close no connection."""
+        print(f"{time.time():.3f} {node.name} loses power", flush=True)
         self.dead |= {node, self.server_of(node)}
         for process in (self.server_of(node), node, node.gateway):
             process.pause()
@@ -57,6 +57,7 @@ class Hosts:
         self.server_of(node).start()
         node.start()
         self.dead -= {node, self.server_of(node)}
+        print(f"{time.time():.3f} {node.name} is back", flush=True)
 
     def readiness(self, node):
         """The reason of any server that responds, or None if it refuses the node."""
@@ -98,6 +99,7 @@ class LeaderChanges(Hosts, unittest.TestCase):
         sender.write(DATABASE, lines(range(self.written, self.written + 100)))
         self.written += 100
         node.start()
+        print(f"{time.time():.3f} {node.name} has returned", flush=True)
 
     def ask(self, node, ending):
         while not ending.wait(0.03):
@@ -113,7 +115,8 @@ class LeaderChanges(Hosts, unittest.TestCase):
             if found == self.written:
                 self.tally["exact"] += 1
             elif node not in self.dead:
-                self.wrong.append(f"{time.strftime('%X')} {node.name} counts {found!r} of {self.written}; {reason}")
+                self.wrong.append(f"{time.time():.3f} {node.name} counts {found!r} of {self.written}; {reason}")
+                self.cluster.own_root = False  # A wrong answer may not recur, so keep the logs.
 
     @contextlib.contextmanager
     def counting(self):
@@ -127,7 +130,7 @@ class LeaderChanges(Hosts, unittest.TestCase):
             ending.set()
             for client in clients:
                 client.join()
-        self.assertEqual(self.wrong[:10], [])
+        self.assertFalse(self.wrong[:10], f"the cluster's files stay in {self.cluster.root}")
         self.assertGreater(self.tally["exact"], 0)
 
     def assert_x_is_owed(self):
@@ -203,6 +206,22 @@ class LeaderChanges(Hosts, unittest.TestCase):
         refused = self.ctl("maintenance", "start", self.y.tcp, "-wait", "0")
         self.assertRegex(refused.stdout + refused.stderr, "writes-missed|incomplete")
 
+    def test_a_copy_that_is_filled_from_an_owed_one_is_not_taken_for_complete(self):
+        self.begin(3)
+        self.x.kill()
+        self.y.write(DATABASE, lines(range(1, 101)))
+        self.y.kill()
+        self.x.start()
+        self.wait_status(f"may still wait on {self.y.tcp}")
+        self.cluster.must("heal", self.y.tcp, *kit.TO_THE_END)
+        self.wait_status(f"may still wait on {self.y.tcp}")
+        self.y.start()
+        pc.wait_for("x is ready", lambda: self.readiness(self.x) and len(numbers_on(self.x)) == 101, 60, 0.3)
+        self.assertIn("data-node-writes-missed", codes(status(self.cluster)))
+        self.assertNotEqual(self.ctl("maintenance", "start", self.x.tcp, "-wait", "0").returncode, 0)
+        self.cluster.must("heal", *kit.TO_THE_END)
+        self.assertEqual(numbers_on(self.sender), list(range(101)))
+
     def test_both_owners_catch_up_and_the_sender_is_paused(self):
         self.begin(60, others=2)
         self.cluster.create_database("other", 4)
@@ -266,16 +285,21 @@ class ContinuousQueries(Hosts, querier_kit.QuerierCase):
         if not (scenario.REAL and scenario.GATEWAYS):
             self.skipTest("it needs --nodes real and --gateways")
         self.dead = set()
-        _, sender = self.begin(2, servers=3, owners=2)
+        holder, sender = self.begin(2, servers=3, owners=2)
         x, y = self.cluster.data[:2]
         self.lead_on(sender)
         self.serving = [sender, y]
+        # The queries pause, and later read what x has missed.
+        self.cluster.must("maintenance", "start", x.tcp, "-for", "20s", "-delay", "0", "-wait", "20s")
         x.kill()
-        time.sleep(3 * downsample_kit.INTERVAL / 10**9)
+        time.sleep(20)
         x.start()
         self.serving = [y]
         self.cut_power(sender)
+        self.server_of(sender).kill()  # The holder's requests for the lease must reach the next leader.
+        runs = holder.continuous_query_runs()
         time.sleep(25)
+        self.assertEqual(holder.continuous_query_runs(), runs, "the pause has ended")
         self.boot(sender)
         self.wait_all_fit()
         self.serving = list(self.cluster.data)
