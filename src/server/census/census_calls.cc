@@ -272,7 +272,7 @@ bool Census::AskActivity(Instant not_before, Urgency urgency, Deadline deadline,
   if (!CurrentTerm()) return false;
   const Instant began = env_.clock.Now();
   std::unique_lock lock(mutex_);
-  std::map<ContactPtr, Instant> awaited;  // Each maps to the earliest acceptable read time.
+  std::vector<std::pair<ContactPtr, Instant>> awaited;  // With the earliest acceptable read time.
   for (const auto& [id, contact] : contacts_) {
     if (contact->has_responded != true || (only != NodeId() && id != only)) continue;
     const std::string& address = contact->node.tcp_address;
@@ -289,7 +289,7 @@ bool Census::AskActivity(Instant not_before, Urgency urgency, Deadline deadline,
     if (shared_at > contact->read_at + kSuspectActivityInterval) {
       earliest = std::max(earliest, shared_at);
     }
-    awaited[contact] = earliest;
+    awaited.emplace_back(contact, earliest);
   }
   const auto is_done = [&](const auto& entry) {
     const ContactPtr& contact = entry.first;
