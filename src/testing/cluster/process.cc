@@ -57,7 +57,16 @@ bool Process::IsRunning() {
 }
 
 void Process::Signal(int number) const {
-  if (!status_) ::kill(pid_, number);
+  if (status_) return;
+  ::kill(pid_, number);
+  if (number != SIGSTOP) return;
+  // On a busy machine, the other threads still answer until the signalled one gets a processor.
+  const SystemClock clock;
+  (void)PollUntil(clock, clock.Now() + std::chrono::seconds(10), std::chrono::milliseconds(1), [&] {
+    siginfo_t info{};
+    const int options = WSTOPPED | WEXITED | WNOWAIT | WNOHANG;
+    return ::waitid(P_PID, static_cast<id_t>(pid_), &info, options) != 0 || info.si_pid != 0;
+  });
 }
 
 void Process::Kill() {
