@@ -54,8 +54,9 @@ bool HasLongBeenOff(const ClusterFacts& facts, const std::vector<ServerStatus>& 
 
 bool IsAnnouncementLate(const ClusterFacts& facts, const DataNodeReport& node) {
   const auto heard = facts.announced.find(node.node.tcp_address);
-  return heard != facts.announced.end() && heard->second.time &&
-         heard->second.time->unix_nanos < facts.now.unix_nanos - kLateAnnouncementAge.count() &&
+  return heard != facts.announced.end() &&
+         heard->second.time.value_or(facts.now).unix_nanos <
+             facts.now.unix_nanos - kLateAnnouncementAge.count() &&
          node.presence.returned_at < facts.instant - kLateAnnouncementAge;
 }
 

@@ -1,6 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 #include "server/health/waiting_nodes.h"
+#include "base/check.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -50,7 +51,11 @@ class WaitingNodesTest : public ::testing::Test {
     }
   }
 
-  void SetFirstServerUp(bool is_up) { facts_.health.raft->peers[0].is_active = is_up; }
+  auto& Peers() {
+    CHECK(facts_.health.raft.has_value());
+    return facts_.health.raft->peers;  // NOLINT(bugprone-unchecked-optional-access): CHECK.
+  }
+  void SetFirstServerUp(bool is_up) { Peers()[0].is_active = is_up; }
   void CutFirstHost() {
     SetFirstServerUp(false);
     nodes_[0].state = DataNodeState::kDown;
@@ -107,7 +112,8 @@ TEST_F(WaitingNodesTest, AtFirstOnlyNodesWithoutAGatewayAreNamedAndLaterThoseTha
   EXPECT_EQ(Waiting(), "data node h3:8088");
   facts_.announced.erase("h1:8089");
   EXPECT_EQ(Waiting(), "");
-  facts_.announced["h2:8088"].time->unix_nanos -= Duration(21s).count();
+  std::optional<WallTime>& heard = facts_.announced["h2:8088"].time;
+  heard = WallTime{heard.value_or(WallTime()).unix_nanos - Duration(21s).count()};
   EXPECT_EQ(Waiting(), "data node h2:8088");
   facts_.announced.erase("h2:8088");
   facts_.health.silent_nodes = {"h2:8086"};
@@ -142,7 +148,7 @@ TEST_F(WaitingNodesTest, APlannedRebootCausesNoWarningAboutOtherNodes) {
 TEST_F(WaitingNodesTest, FewerThanThreeServersAreANote) {
   for (const std::string servers : {"2 meta servers", "1 meta server,"}) {
     facts_.health.members.pop_back();
-    facts_.health.raft->peers.pop_back();
+    Peers().pop_back();
     EXPECT_EQ(Assessed().verdict, Severity::kOk);
     EXPECT_THAT(Assessed().notes.at(0).text, HasSubstr("has only " + servers));
   }

@@ -376,7 +376,9 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   if (theirs.is_unflushed) return {kDestinationUnflushed, pair.destination + " cannot flush"};
   for (SimDataNode* read : {source, target}) {
     if (options.mode == server::copies::Mode::kTail) break;  // It reads only the flushes.
-    slow.CompactDuringRead(*read, shard, ++last_number_, progress, clock_, random_, stop);
+    const std::uint64_t version = ++last_number_;
+    if (!read->copies.contains(shard)) continue;
+    slow.CompactDuringRead(read->copies.at(shard), version, progress, clock_, random_, stop);
   }
   PointSet lacking = Without(ours.points, theirs.points);
   server::copies::MergeReport report{.outcome = kDone, .missing = lacking.size()};

@@ -41,14 +41,11 @@ class SlowMerges {
 
   /// Call it when a merge has read the copy. If the node compacts it meanwhile, it gets `version`,
   /// so that the merge's result describes files that have gone. The merge then reads the new file.
-  void CompactDuringRead(SimDataNode& node, ShardId shard, std::uint64_t version,
-                         server::copies::Progress& progress, const Clock& clock, Random& random,
-                         const std::stop_token& stop) {
-    const auto copy = node.copies.find(shard);
-    if (compaction_chance == 0 || copy == node.copies.end()) return;
-    if (!random.Chance(compaction_chance / 2)) return;
+  void CompactDuringRead(SimCopy& copy, std::uint64_t version, server::copies::Progress& progress,
+                         const Clock& clock, Random& random, const std::stop_token& stop) {
+    if (compaction_chance == 0 || !random.Chance(compaction_chance / 2)) return;
     ++compactions;
-    copy->second.version = version;
+    copy.version = version;
     progress.reads_again = true;
     static_cast<void>(datanode::PauseUnlessStopped(clock, compacted_file_time, stop));
     progress.reads_again = false;
