@@ -167,12 +167,12 @@ class SequentialModel : public ::testing::Test {
   /// In turn: a transfer, the death of the leader, and a loss of the quorum.
   void Strike(int number, Random& random) {
     std::this_thread::sleep_for(milliseconds(500 + random.Below(1000)));
-    const auto leader = group_.Leader();
-    ASSERT_TRUE(leader.has_value());
+    const std::size_t leader = group_.Leader().value_or(group_.size());
+    ASSERT_LT(leader, group_.size());
     std::vector<std::size_t> victims;
-    if (number % 2 == 1) victims.push_back(*leader);
-    if (number % 4 == 3) victims.push_back((*leader + 1) % group_.size());
-    if (victims.empty()) (void)group_.server(*leader).Post("/transfer-leader");
+    if (number % 2 == 1) victims.push_back(leader);
+    if (number % 4 == 3) victims.push_back((leader + 1) % group_.size());
+    if (victims.empty()) (void)group_.server(leader).Post("/transfer-leader");
     for (const std::size_t victim : victims) group_.server(victim).Kill();
     if (victims.size() > 1) std::this_thread::sleep_for(kFallbackAfter);
     std::this_thread::sleep_for(milliseconds(random.Below(1000)));
@@ -204,7 +204,7 @@ class SequentialModel : public ::testing::Test {
 };
 
 TEST_F(SequentialModel, ExplainsEveryResultAndNoLeasesOverlap) {
-  const char* given = std::getenv("ALMANAC_SEED");
+  const char* given = std::getenv("ALMANAC_SEED");  // NOLINT(concurrency-mt-unsafe): never set.
   const std::uint64_t seed = ParseUnsigned(given == nullptr ? "" : given).value_or(1);
   std::cout << "ALMANAC_SEED=" << seed << "\n";
   SeededRandom random(seed);

@@ -130,7 +130,7 @@ class CatchUpWatch::Review {
     account_.returned_at = report_.leads_since;
     account_.held_since = report_.taken_at - std::clamp<Duration>(age, {}, kCatchUpMax);
     if (!HasUnrecordableReturn(report_, node_)) return;
-    account_.held_since = *node_.presence.returned_at;
+    account_.held_since = node_.presence.returned_at.value_or(report_.taken_at);
     for (const DataNodeReport& sender : report_.nodes) account_.guessed.insert(sender.node.id);
   }
 

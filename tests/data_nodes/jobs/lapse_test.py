@@ -22,7 +22,8 @@ class Lapse(unittest.TestCase):
         cluster.create_database(DATABASE, 2)
         batches = lapse.OLD_BYTES // (lapse.STRINGS * lapse.STRING_BYTES)
         for batch in range(batches):
-            survivor.write(DATABASE, lapse.strings(f"old,batch={batch:02}", START + batch), consistency="all", timeout=120)
+            strings = lapse.strings(f"old,batch={batch:02}", START + batch)
+            survivor.write(DATABASE, strings, consistency="all", timeout=120)
         for node in (survivor, victim):
             node.flush_shard(1)
             node.stop()
