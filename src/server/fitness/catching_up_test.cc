@@ -149,6 +149,20 @@ TEST_F(CatchingUp, LastsUntilTheLeaderHasCommittedItsEnd) {
   EXPECT_FALSE(is_barred(*cluster_));
 }
 
+TEST_F(CatchingUp, ANewLeaderPrefersTheRecordToItsOlderReportAsAFollower) {
+  Leave(2);
+  Queue(1000);
+  Return(2);
+  leads_ = false;
+  EXPECT_TRUE(Step().is_catching_up);
+  model::Absence closed = Record();
+  closed.debts.clear();
+  Commit(model::NoteCopies{.absences = {closed}});
+  const fitness::Judge judge({report_, *cluster_, report_.taken_at_wall});
+  EXPECT_TRUE(
+      IsFit(judge.OfShard(ShardId(1)).Find(NodeId(2))->conditions, fitness::Purpose::kRead));
+}
+
 TEST_F(CatchingUp, LastsUntilEverySenderAndTheNodeItselfHaveBeenRead) {
   for (const std::uint64_t slow : {1U, 2U, 3U}) {
     Leave(2);

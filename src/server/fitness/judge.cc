@@ -64,6 +64,14 @@ bool NamesNode(const std::vector<model::IncompleteCopy>& copies, NodeId node) {
   return std::ranges::count(copies, node, &model::IncompleteCopy::node) > 0;
 }
 
+/// Without debts if none is recorded.
+const model::Absence& AbsenceIn(const model::Cluster& cluster, NodeId node) {
+  static const model::Absence none;
+  const std::vector<model::Absence>& absences = model::ObservationsOf(cluster).absences;
+  const auto found = std::ranges::lower_bound(absences, node, {}, &model::Absence::node);
+  return found == absences.end() || found->node != node ? none : *found;
+}
+
 /// Translates the cause of a doubt. The table says what each condition bars.
 Conditions ConditionsOf(model::DoubtCause cause, bool is_omitted) {
   using Cause = model::DoubtCause;
@@ -111,15 +119,14 @@ Conditions Judge::MarksOf(NodeId id) const {
   return is;
 }
 
+bool Judge::HasNewerAbsence(NodeId id) const {
+  return !census().review && &cluster() != census().cluster.get() &&
+         AbsenceIn(cluster(), id) != AbsenceIn(*census().cluster, id);
+}
+
 const model::Absence& Judge::BindingAbsence(NodeId id) const {
-  static const model::Absence none;
-  const bool counts = census().review
-                          ? std::ranges::count(census().absences, id, &model::Absence::node) > 0
-                          : &cluster() != census().cluster.get();
-  if (!counts) return none;
-  const std::vector<model::Absence>& absences = model::ObservationsOf(cluster()).absences;
-  const auto found = std::ranges::find(absences, id, &model::Absence::node);
-  return found == absences.end() ? none : *found;
+  const bool awaits_commit = std::ranges::count(census().absences, id, &model::Absence::node) > 0;
+  return AbsenceIn(cluster(), awaits_commit || HasNewerAbsence(id) ? id : NodeId());
 }
 
 Conditions Judge::DeriveNodeConditions(const DataNodeReport& node) const {
@@ -135,7 +142,9 @@ Conditions Judge::DeriveNodeConditions(const DataNodeReport& node) const {
   is.Set(kWrongClock, node.clock_error != Duration());
   if (node.is_hung) return is.With({kHung});
   is.Set(kStarting, node.is_starting || node.node.id == evidence_.restarted);
-  if (node.is_catching_up) is.Set(IsHeldForCatchUp(node, instant) ? kCatchingUp : kOverdue);
+  if (node.is_catching_up && !HasNewerAbsence(node.node.id)) {
+    is.Set(IsHeldForCatchUp(node, instant) ? kCatchingUp : kOverdue);
+  }
   if (IsHeldForCatchUp(BindingAbsence(node.node.id), now())) is.Set(kCatchingUp);
   if (const WriteFault* fault = node.write_fault()) {
     // kTimeout and the causes after it are failures to reach another owner.
@@ -295,10 +304,12 @@ void Judge::AddComparisons(const model::Shard& shard, JudgedShard* judged) const
 
 void Judge::AddQueues(JudgedShard* judged) const {
   for (JudgedCopy& copy : judged->copies) {
-    copy.conditions.Set(
-        kBehind,
-        copy.node->awaits_queues || copy.node->behind.contains(judged->id) ||
-            (!copy.conditions.Has(kDown) && IsOwed(BindingAbsence(copy.id()), judged->id)));
+    if (copy.node->awaits_queues || copy.node->behind.contains(judged->id)) {
+      copy.conditions.Set(kBehind, !HasNewerAbsence(copy.id()));
+    }
+    if (!copy.conditions.Has(kDown) && IsOwed(BindingAbsence(copy.id()), judged->id)) {
+      copy.conditions.Set(kBehind);
+    }
     copy.conditions.Set(kQueued, queued_.contains({copy.id(), judged->id}));
   }
 }

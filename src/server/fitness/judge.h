@@ -91,10 +91,12 @@ class Judge {
   /// Returns the node's conditions that are marks in the replicated state: kMaintenance, kDraining
   /// and kFull.
   [[nodiscard]] Conditions MarksOf(NodeId id) const;
-  /// Returns the node's committed record if it counts beside the report, and otherwise one without
-  /// debts. It counts just after an election, when the report is a follower's and may be older. It
-  /// also counts until the leader has committed its own change, or else the next leader could bar a
-  /// node that this one has called fit.
+  /// Whether the report is a follower's, as just after an election, and the node's record of
+  /// absence has changed since. The record then replaces what the report says that it is owed.
+  [[nodiscard]] bool HasNewerAbsence(NodeId id) const;
+  /// Returns the node's committed record if it counts, and otherwise one without debts. It counts
+  /// if it is newer, and also until the leader has committed its own change. Otherwise the next
+  /// leader could bar a node that this one has called fit.
   [[nodiscard]] const model::Absence& BindingAbsence(NodeId id) const;
   [[nodiscard]] Conditions DeriveNodeConditions(const DataNodeReport& node) const;
   void AddListings(const model::Shard& shard, JudgedShard* judged) const;
