@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A host dies while its nodes keep compacting a large shard (scripts/lib/lapse.py)."""
 import os
+import threading
 import time
 import unittest
 
@@ -35,14 +36,19 @@ class Lapse(unittest.TestCase):
         leader = cluster.leader()
         cluster.nodes.sort(key=lambda server: server is leader)  # The tool asks the first server.
 
+        # The leader must not die while the writer asks it.
+        asking = threading.Lock()
+
         def owners():
-            return pc.wait_for("a leader names the owners",
-                               lambda: [node for node in cluster.shards(DATABASE)[1] if node.alive()], 60, 0.2)
+            with asking:
+                return pc.wait_for("a leader names the owners",
+                                   lambda: [node for node in cluster.shards(DATABASE)[1] if node.alive()], 60, 0.2)
 
         with lapse.Lapse(survivor, DATABASE, 1, START, owners) as writes:
             time.sleep(lapse.CYCLE_SECONDS)
-            leader.kill()
-            victim.kill()
+            with asking:
+                leader.kill()
+                victim.kill()
             pc.wait_for("heal has a plan", lambda: cluster.ctl("heal", victim.tcp, "-dry-run").returncode == 0, 90, 1)
             healed = cluster.ctl("heal", victim.tcp, "-y", "-wait", "15m", timeout=1000)
             self.assertEqual(healed.returncode, 0, healed.stdout + healed.stderr)
