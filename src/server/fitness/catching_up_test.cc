@@ -132,6 +132,7 @@ TEST_F(CatchingUp, LastsUntilTheBytesThatWereQueuedAtTheReturnAreDelivered) {
   EXPECT_TRUE(Step().is_catching_up);
   Queue(3000, 1000);
   EXPECT_FALSE(Step().is_catching_up);
+  Step();  // The last report was made before the commit.
   EXPECT_EQ(fitness::TallyShards(report_).fewest_replicas, 2U);
   EXPECT_TRUE(Record().debts.empty());
   EXPECT_EQ(entries_, 3);
