@@ -23,8 +23,8 @@ class Faults:
     def __init__(self, cluster, network, random):
         self.cluster, self.network, self.random = cluster, network, random
         # Refilling a server leaves it and the leader with a snapshot, and the judges need one server that has none.
-        # An empty volume is therefore the only refill of its run.
-        self.refills = set()
+        # A run therefore has only one refill.
+        self.has_refilled = False
 
     def names(self):
         out = ["kill one", "kill leader", "kill all", "stop leader", "pause one", "pause leader", "slow disk",
@@ -156,9 +156,9 @@ class Faults:
     # -- members
     def do_empty_volume(self):
         """One is killed and comes back with an empty directory. Half the time it dies again while it is re-admitted."""
-        if self.refills:
+        if self.has_refilled:
             return None
-        self.refills.add("empty volume")
+        self.has_refilled = True
         node = self.leader() if self.random.random() < 0.5 else self.one()
         node.kill()
         shutil.rmtree(node.dir)
@@ -173,9 +173,9 @@ class Faults:
 
     def do_replace_member(self):
         """One is removed under load, and added again while it goes on."""
-        if "empty volume" in self.refills:
+        if self.has_refilled:
             return None
-        self.refills.add("replace member")
+        self.has_refilled = True
         nodes = self.cluster.nodes
         node = self.leader() if self.random.random() < 0.5 else self.one()
         others = [n for n in nodes if n is not node]
@@ -188,7 +188,11 @@ class Faults:
 
         def mend():
             pc.wait_for("%s is a member again" % node.name, lambda: ask("add-meta", node.http), 40, 0.2)
-        pc.wait_for("%s is removed" % node.name, lambda: ask("remove-meta", node.http), 40, 0.2)
+
+        def is_removed():
+            ask("remove-meta", "-y", node.http)
+            return all(node.raft not in (other.status()["peers"] or [node.raft]) for other in others)
+        pc.wait_for("%s is removed" % node.name, is_removed, 40, 0.2)
         return mend
 
 
