@@ -81,6 +81,18 @@ Restores     restore 1 of a.manifest was left open: x, y
 )");
 }
 
+TEST_F(CtlStatus, ListsVersionsFromTheOldest) {
+  boost::json::array& servers = status_["servers"].as_array();
+  for (const char* version : {"0.10.0", "0.9.0", "0.10.0", "0.9.0", "0.10.0", "0.9.0", "0.10.0"}) {
+    boost::json::object server = servers[0].as_object();
+    server["version"] = version;
+    server["role"] = "follower";
+    servers.emplace_back(std::move(server));
+  }
+  Serve();
+  EXPECT_THAT(Ask().out, HasSubstr("; versions 0.2.0, 0.9.0, 0.10.0"));
+}
+
 TEST_F(CtlStatus, TheVerdictIsTheExitStatusAndTheFirstLine) {
   AddReason("warning", "a replica is lost");
   Ran ran = Ask();

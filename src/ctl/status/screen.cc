@@ -3,6 +3,7 @@
 #include "ctl/status/screen.h"
 
 #include <algorithm>
+#include <cstring>
 #include <limits>
 #include <map>
 #include <set>
@@ -68,7 +69,10 @@ std::string StatesText(const StatusItems& nodes) {
 
 /// Empty if no node has one.
 std::string VersionsText(const StatusItems& nodes) {
-  std::set<std::string> versions;
+  const auto is_older = [](const std::string& a, const std::string& b) {
+    return strverscmp(a.c_str(), b.c_str()) < 0;
+  };
+  std::set<std::string, decltype(is_older)> versions;
   for (const boost::json::object& node : nodes) versions.insert(KnownVersion(node));
   versions.erase("");
   if (versions.empty()) return "";
