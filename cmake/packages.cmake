@@ -132,7 +132,9 @@ if(ALMANAC_STATIC_ROOT)
 endif()
 include(CPack)
 
+# The manual installs from the folder by a pattern, which must not match another version.
 add_custom_target(packages
+  COMMAND ${CMAKE_COMMAND} -E rm -rf ${CPACK_PACKAGE_DIRECTORY}
   COMMAND ${CMAKE_CPACK_COMMAND} --config ${CMAKE_BINARY_DIR}/CPackConfig.cmake
   DEPENDS almanac_installable
   WORKING_DIRECTORY ${CMAKE_BINARY_DIR}
