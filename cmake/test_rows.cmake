@@ -8,12 +8,14 @@
 #   TIER is quick, slow, real, ci, release or all (docs/testing.md#tiers). PRESETS are the builds whose tiers include
 #   the test; the default is release. ARGS follow the command. Tests with the same LOCK run one at a time. With
 #   MAY_SKIP, the exit status 77 means skipped. FOLDER replaces the calling folder as the test's part of a full run.
+#   With the label `static`, the release check also runs the test with the static programs.
 # almanac_sample(NAME TIER tier [ARGS word...] [ENVIRONMENT ...])
 #   Registers NAME.tier, which runs a part of the test NAME, with the properties that NAME has at this point.
 
 # The version chooses the samples of the release check, so that each release tries other cells and seeds.
 math(EXPR ALMANAC_SAMPLE_SEED "10000 * ${PROJECT_VERSION_MAJOR} + 100 * ${PROJECT_VERSION_MINOR} + ${PROJECT_VERSION_PATCH}")
-math(EXPR ALMANAC_SAMPLE_TENTH "(${PROJECT_VERSION_MAJOR} + ${PROJECT_VERSION_MINOR} + ${PROJECT_VERSION_PATCH}) % 10")
+# The shorter tiers already run seeds of the first two tenths.
+math(EXPR ALMANAC_SAMPLE_TENTH "2 + (${PROJECT_VERSION_MAJOR} + ${PROJECT_VERSION_MINOR} + ${PROJECT_VERSION_PATCH}) % 8")
 
 # almanac_set_labels(NAME TIERS LABEL...): a test outside the quick and the slow tier also gets the label `long`.
 function(almanac_set_labels name tiers)

@@ -3,8 +3,6 @@
 """Lists the tests of the full tier, each with its part and its key. It configures the builds, but compiles nothing."""
 import json
 import os
-import re
-import runpy
 import subprocess
 import sys
 from collections.abc import Collection, Iterator
@@ -68,9 +66,8 @@ def tests(checkout: Checkout) -> Iterator[Test]:
         words, inputs = [command], set(checkout.files)
         if name == "static":
             build = f"{CONFIGURED}/release"
-            borrowed = runpy.run_path(f"{checkout.root}/tests/static/run")["BORROWED"]
             words += [json.dumps(test, sort_keys=True) for test in registered["release"]
-                      if re.match(borrowed, test["name"]) and f"{build}/bin" in str(test["command"])]
+                      if "static" in test["properties"]["LABELS"]]
             inputs = checkout.inputs([*words, "tests/static/* scripts/release scripts/build_static cmake/*"], build)
         else:
             inputs = {path for path in inputs if not path.endswith(".md")}

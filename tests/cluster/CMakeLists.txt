@@ -9,7 +9,7 @@ endif()
 # almanac_cluster_test(NAME OPTION...) registers NAME.py with the options of almanac_test_row. The command names the
 # programs that must be built. PROCESSORS 2 is for a test that keeps two cores busy, or measures pauses of the service.
 function(almanac_cluster_test name)
-  almanac_test_row(cluster_${name} ${ARGN} LABELS cluster
+  almanac_test_row(cluster_${name} ${ARGN} LABELS cluster static
     COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py
             --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta>
             $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-example> $<TARGET_FILE:almanac-secure-client>
@@ -27,7 +27,7 @@ almanac_cluster_test(join_names_test TIER slow TIMEOUT 240)
 almanac_cluster_test(readmission_test TIER slow TIMEOUT 300)
 almanac_cluster_test(rollout_test TIER quick TIMEOUT 240)
 almanac_cluster_test(rollout_changes_test TIER slow TIMEOUT 240)
-almanac_test_row(cluster_rollout_30_test TIER release TIMEOUT 900 LABELS cluster ENVIRONMENT ALMANAC_ROLLOUTS=30
+almanac_test_row(cluster_rollout_30_test TIER release TIMEOUT 900 LABELS cluster static ENVIRONMENT ALMANAC_ROLLOUTS=30
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/rollout_test.py
           --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>
           -- Rollouts.test_without_a_join_list)

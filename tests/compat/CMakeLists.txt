@@ -15,7 +15,7 @@ function(almanac_compat_test name)
             --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>)
 endfunction()
 
-almanac_compat_test(stored_files_test TIER slow TIMEOUT 900 LABELS compat)
+almanac_compat_test(stored_files_test TIER slow TIMEOUT 900 LABELS compat static)
 almanac_compat_test(interfaces_test TIER quick TIMEOUT 240 LABELS compat)
 almanac_compat_test(rolling_upgrade_test TIER all TIMEOUT 240)
 almanac_sample(compat_rolling_upgrade_test TIER release ENVIRONMENT ALMANAC_RELEASES=sample)

@@ -25,11 +25,11 @@ function(almanac_scenario_row name script)
 endfunction()
 
 # almanac_scenario(NAME TIMEOUT seconds [FAKE tier...] [REAL tier...] [SCRIPT name] [FAKE_PRESETS preset...]
-#                  [PROCESSORS count] [ARGS word...])
+#                  [PROCESSORS count] [LABELS ...] [ARGS word...])
 #   FAKE registers fake_nodes_NAME in those tiers, and REAL registers real_nodes_NAME. SCRIPT defaults to NAME.
 #   `FAKE all` is only for a scenario whose every step also runs on real nodes, because the release check omits it.
 function(almanac_scenario name)
-  cmake_parse_arguments(A "" "SCRIPT;TIMEOUT;PROCESSORS" "FAKE;REAL;FAKE_PRESETS;ARGS" ${ARGN})
+  cmake_parse_arguments(A "" "SCRIPT;TIMEOUT;PROCESSORS" "FAKE;REAL;FAKE_PRESETS;LABELS;ARGS" ${ARGN})
   if(DEFINED A_UNPARSED_ARGUMENTS OR NOT (A_FAKE OR A_REAL))
     message(FATAL_ERROR "${name} needs FAKE or REAL with a tier, and only the keywords of almanac_scenario")
   endif()
@@ -39,11 +39,11 @@ function(almanac_scenario name)
   set(options TIMEOUT ${A_TIMEOUT} PROCESSORS ${A_PROCESSORS})
   if(A_FAKE)
     almanac_scenario_row(fake_nodes_${name} ${A_SCRIPT} ${options} TIER ${A_FAKE} PRESETS ${A_FAKE_PRESETS}
-                         LABELS cluster ARGS --nodes fake ${A_ARGS})
+                         LABELS cluster ${A_LABELS} ARGS --nodes fake ${A_ARGS})
   endif()
   if(A_REAL)
     almanac_scenario_row(real_nodes_${name} ${A_SCRIPT} ${options} TIER ${A_REAL}
-                         LABELS real-nodes ARGS --nodes real ${A_ARGS})
+                         LABELS real-nodes ${A_LABELS} ARGS --nodes real ${A_ARGS})
   endif()
 endfunction()
 
@@ -219,11 +219,11 @@ almanac_scenario(upgrade_test TIMEOUT 1500 FAKE all REAL all)
 almanac_sample(real_nodes_upgrade_test TIER release ENVIRONMENT ALMANAC_RELEASES=sample)
 
 # Scenarios behind gateways. They are skipped without nft, or without the right to create a network namespace.
-almanac_scenario(gateways_test TIMEOUT 240 FAKE quick ARGS Reads --gateways)
+almanac_scenario(gateways_test TIMEOUT 240 FAKE quick LABELS static ARGS Reads --gateways)
 almanac_scenario(gateway_changes_test SCRIPT gateways_test TIMEOUT 400 FAKE release
                  ARGS NewLeader TwoReturns UnknownQueues DownMembers Reports --gateways)
 almanac_scenario(outrun_moves_test SCRIPT busy_moves_test TIMEOUT 1800 REAL release ARGS AboveTheRate --gateways)
-almanac_scenario(gateways_test TIMEOUT 400 REAL real ARGS --gateways)
+almanac_scenario(gateways_test TIMEOUT 400 REAL real LABELS static ARGS --gateways)
 foreach(name answers_test moving_answers_test)
   almanac_scenario(gateway_${name} SCRIPT ${name} TIMEOUT 2400 REAL release ARGS BehindGateways --gateways)
 endforeach()

@@ -3,7 +3,7 @@
 #
 # The gateway's process between a scripted caller and a scripted node.
 function(almanac_gateway_test name)
-  almanac_test_row(gateway_${name} ${ARGN}
+  almanac_test_row(gateway_${name} ${ARGN} LABELS static
     COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py $<TARGET_FILE:influxd-gateway>)
 endfunction()
 

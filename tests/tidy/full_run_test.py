@@ -23,7 +23,7 @@ REAL, FAKE, SEEDS, IMAGE = "real_nodes_moves_test", "fake_nodes_moves_test", "ra
 COMMANDS = {REAL: "moves_test --nodes real", FAKE: "moves_test --nodes fake", SEEDS: f"@/{BUILD}/tests/seeds",
             IMAGE: f"@/tests/image_test.py @/{BUILD}/bundle/lib.a", "cluster_test": f"@/tests/kill.py @/{BUILD}/bin"}
 LABELS = {REAL: "folder:jobs tier:real", FAKE: "folder:jobs tier:all", SEEDS: "folder:seeds tier:release",
-          IMAGE: "folder:image tier:release", "cluster_test": "folder:short tier:quick"}
+          IMAGE: "folder:image tier:release", "cluster_test": "folder:short tier:quick static"}
 #: "@" stands for the root. The test NAME runs build/NAME.sh.
 FILES = {
     ".gitignore": "build\n",
@@ -50,10 +50,9 @@ exec ctest --test-dir build
     "tests/kits/kit.py": 'follow("steps.md"), ROOT / "conf" / "a", f"{name}.cc", os.environ["ALMANAC_DATA_NODE"]',
     "docs/steps.md": "See docs/other.md\n```sh\nsh deploy/step.sh\n```",
     "cmake/packages.cmake": "install(${DIR}/docs/ ${DIR}/CHANGELOG.md ${DIR}/conf/b)",
-    "tests/static/run": 'BORROWED = "cluster_"',
     **dict.fromkeys("""CHANGELOG.md docs/other.md docs/format.md src/a.cc src/a_test.cc src/testing/sim/world.h conf/a
                     conf/b deploy/step.sh tests/jobs/other_test.py tests/kits/client.cc tests/image_test.py
-                    tests/kill.py packaging/unit build/compile.sh build/influxd""".split(), ""),
+                    tests/kill.py tests/static/run packaging/unit build/compile.sh build/influxd""".split(), ""),
 }
 
 
