@@ -67,7 +67,9 @@ class Secured(unittest.TestCase):
                                                   extra={"http": {"pprof-auth-enabled": True}})
             second.credentials = ("admin", "secret")
             disk_kit.restart(second)
-            found = wait_status(cluster, "the warning", lambda found: "debug-user" in str(found["reasons"]))
+            wait_status(cluster, "the warning", lambda found: "debug-user" in str(found["reasons"]))
+            found = wait_status(cluster, "the other node's queues are read after the return",
+                                lambda found: "data-node-catching-up" not in codes(found))
             self.assertEqual((found["verdict"], codes(found)), ("warning", {"handoff-unknown"}))
             self.assertEqual(codes(server.get_json("/cluster-status?refresh=false")), {"handoff-unknown"})
 
