@@ -59,6 +59,11 @@ def answer(node: Node, statement: str, database: str) -> Any:
     return status, json.loads(body)
 
 
+def rounded(got: Any) -> Any:
+    """Drops a float's last digits. Nodes combine their means, so those digits depend on who reads which shard."""
+    return json.loads(json.dumps(got), parse_float=lambda text: float(f"{float(text):.13g}"))
+
+
 class Judge:
     """Writes to both clusters. Every statement must have one answer."""
 
@@ -110,6 +115,9 @@ class Judge:
                 raise AssertionError(f"{statement} tests nothing: {expected}")
             for node in members * (repeats if shape in SELECTIVE else 1):
                 self.asked += 1
-                if (got := answer(node, statement, self.database)) != expected:
+                got = answer(node, statement, self.database)
+                if got != expected and not ("mean(" in shape and rounded(got) == rounded(expected)):
+                    # An assertion's message abridges the key.
+                    print(f"{node.name} differs in {statement}: {str(got)[:2000]}", flush=True)
                     found[f"{node.name}: {statement}: {str(got)[:300]}"] += 1
         return found
