@@ -16,7 +16,7 @@ import gateway_kit
 import query_generator
 import scenario
 import shipped_kit
-from answers_kit import DATABASE, answer
+from answers_kit import DATABASE, answer, are_same
 from scenario import data_node, harness, pc, shard_load
 
 CALL_ERRORS = (OSError, http.client.HTTPException)
@@ -45,7 +45,7 @@ class Case(gateway_kit.GatewayCase):
             self.tally["errors" if is_error(expected) else "rows" if "series" in str(expected) else "empty"] += 1
             try:
                 got = answer(node, statement, DATABASE)
-                is_right = is_error(got) if is_error(expected) else query_generator.are_same(got, expected)
+                is_right = is_error(got) if is_error(expected) else are_same(got, expected, 1e-9, 1e-6)
             except CALL_ERRORS as error:
                 got, is_right = error, False
             if not is_right:

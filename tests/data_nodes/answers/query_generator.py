@@ -5,9 +5,7 @@
 They stay within docs/gateway.md#limits: no SLIMIT, no rows with equal times, and no wildcard over a field whose type
 varies. No two points share a number either, so a selector has one right answer.
 """
-import math
 import random
-from typing import Any
 
 from scenario import DAY, START
 
@@ -43,17 +41,6 @@ def batch(period: int) -> list[str]:
         if host == 1:
             lines.append(f"narrow,{tags} {fields} {time + 2}")
     return lines
-
-
-def are_same(left: Any, right: Any) -> bool:
-    """Compares JSON values. The rounding of a float depends on the order of its terms."""
-    if isinstance(left, dict) and isinstance(right, dict):
-        return left.keys() == right.keys() and all(are_same(left[key], right[key]) for key in left)
-    if isinstance(left, list | tuple) and isinstance(right, list | tuple):
-        return len(left) == len(right) and all(map(are_same, left, right))
-    if {type(left), type(right)} in ({float}, {float, int}):
-        return math.isclose(left, right, rel_tol=1e-9, abs_tol=1e-6)
-    return type(left) is type(right) and bool(left == right)
 
 
 class Generator:

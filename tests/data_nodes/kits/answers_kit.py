@@ -3,6 +3,7 @@
 """Compares the answers of a cluster with those of a separate cluster of one node, which gets the same points."""
 import collections
 import json
+import math
 import urllib.parse
 from typing import Any
 
@@ -59,9 +60,16 @@ def answer(node: Node, statement: str, database: str) -> Any:
     return status, json.loads(body)
 
 
-def rounded(got: Any) -> Any:
-    """Drops a float's last digits. Nodes combine their means, so those digits depend on who reads which shard."""
-    return json.loads(json.dumps(got), parse_float=lambda text: float(f"{float(text):.13g}"))
+def are_same(left: Any, right: Any, relative: float, absolute: float = 0) -> bool:
+    """Compares JSON values. The rounding of a float depends on the order of its terms, and so on the shards' owners."""
+    if isinstance(left, dict) and isinstance(right, dict):
+        return left.keys() == right.keys() and all(are_same(left[key], right[key], relative, absolute) for key in left)
+    if isinstance(left, list | tuple) and isinstance(right, list | tuple):
+        return len(left) == len(right) and all(
+            are_same(one, other, relative, absolute) for one, other in zip(left, right, strict=True))
+    if {type(left), type(right)} in ({float}, {float, int}):
+        return math.isclose(left, right, rel_tol=relative, abs_tol=absolute)
+    return type(left) is type(right) and bool(left == right)
 
 
 class Judge:
@@ -116,7 +124,8 @@ class Judge:
             for node in members * (repeats if shape in SELECTIVE else 1):
                 self.asked += 1
                 got = answer(node, statement, self.database)
-                if got != expected and not ("mean(" in shape and rounded(got) == rounded(expected)):
+                # A node multiplies each peer's mean by its count, so 6.75 can become 6.750000000000001.
+                if got != expected and not ("mean(" in shape and are_same(got, expected, 1e-14)):
                     # An assertion's message abridges the key.
                     print(f"{node.name} differs in {statement}: {str(got)[:2000]}", flush=True)
                     found[f"{node.name}: {statement}: {str(got)[:300]}"] += 1
