@@ -168,10 +168,11 @@ class Losses(DoubtCase):
         self.cluster.let_the_leader_see()
         sound.kill()   # Otherwise it would take over during the restart.
         # A node that may have run during the restart could hold handoff, which would pause the queries.
-        pc.wait_for("the absence", lambda: "data-node.down" in self.cluster.nodes[0].tail(10**6), 30, 0.2)
+        leader = self.cluster.leader()
+        pc.wait_for("the absence", lambda: leader.get_json("/events?action=data-node.down")["events"], 30, 0.2)
         runs = damaged.continuous_query_runs()
         pc.wait_for("the holder runs alone", lambda: damaged.continuous_query_runs() >= runs + 3, 30, 0.2)
-        self.cluster.nodes[0].get_json("/data-nodes?refresh=true")
+        leader.get_json("/data-nodes?refresh=true")
         damaged.kill()
         os.rename(file, saved)
         os.mknod(file)
