@@ -48,6 +48,17 @@ class Client {
       hosts_[&host].unmarked_losses[shard] |= copy.points();
     }
   }
+  /// Call it before the disk is emptied. A refill needs an owner that has kept its copy.
+  void NoteDiskLoss(const Host& host) {
+    hosts_[&host].has_lost_disk = true;
+    for (const auto& [id, shard] : cluster_.shards) {
+      const auto has_lost_copy = [&, id = id](const Host* owner) {
+        return owner == &host || (hosts_[owner].has_lost_disk && owner->disk.PointsOf(id).none());
+      };
+      if (!std::ranges::all_of(shard.owners, has_lost_copy)) continue;
+      hosts_[&host].last_copies[id] |= host.disk.PointsOf(id);
+    }
+  }
   void NoteReturn(const Host& host) {
     hosts_[&host].sick_at = now();
     hosts_[&host].owed_at = now();
@@ -98,6 +109,8 @@ class Client {
     Instant sick_at = Instant::min();  ///< When it last had a fault, or lacked points.
     bool can_go_unnoticed = false;
     std::map<ShardId, Points> unmarked_losses{};
+    bool has_lost_disk = false;
+    std::map<ShardId, Points> last_copies{};  ///< Lost after all other owners had lost theirs.
     std::string readiness{};
     Instant owed_at =
         Instant::min();  ///< When a leader last could not know that it is owed nothing.
@@ -156,7 +169,9 @@ class Client {
     if (now() < cluster_.shards.at(id).created_at + seconds(1)) return "a new shard";
     if (!IsLeaderSettled()) return "a change of leader";
     const Points unexplained = Missing(owner, id) & ~hosts_[&owner].unmarked_losses[id];
-    return unexplained.none() ? "a loss before the first marker" : nullptr;
+    if (unexplained.none()) return "a loss before the first marker";
+    const bool was_last = (unexplained & ~hosts_[&owner].last_copies[id]).none();
+    return was_last ? "all replicas were lost" : nullptr;
   }
 
   SimWorld& world_;

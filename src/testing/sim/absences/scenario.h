@@ -88,6 +88,7 @@ class Scenario {
     Leave(host, absence);
     if (absence >= kEmptyDisk) {
       if (server::RecordedEpoch(*cluster_.metadata(), host.id) == 0) client_.NoteUnmarkedLoss(host);
+      client_.NoteDiskLoss(host);
       host.disk = {};
     }
     if (absence == kReinstalled) host.Detach();
