@@ -92,14 +92,20 @@ class SimCluster {
   /// The answer of GET /data-ready. Without a leader, the server that has run longest answers.
   [[nodiscard]] server::fitness::Readiness ReadinessOf(const Host& host) const {
     if (running_.empty()) return {};
-    const auto oldest = std::ranges::min_element(
-        running_, {}, [](const auto& each) { return each.second->started_at(); });
-    const server::Census& census = running_.at(leader_ != 0 ? leader_ : oldest->first)->census();
+    const server::Census& census = running_.at(leader_ != 0 ? leader_ : OldestServer())->census();
     const auto report = census.report();
     const auto cluster = metadata();
     const server::fitness::Evidence evidence{*report, *cluster, world_.clock().WallNow()};
     return leader_ != 0 ? ReadinessNow(census, evidence, host.id)
                         : ReadinessWithoutLeader(census, evidence, host.id, world_.clock().Now());
+  }
+
+  /// Whether the server that ReadinessOf() asks has just started. /data-ready then delays the
+  /// answer `undecided`, and asks again.
+  [[nodiscard]] bool DelaysUndecided() const {
+    return leader_ == 0 && !running_.empty() &&
+           world_.clock().Now() < running_.at(OldestServer())->started_at() +
+                                      server::fitness::kRefusalWithoutLeaderMax;
   }
 
   /// Whether the disk has its marker and needs no refill. Both need a leader.
@@ -175,6 +181,10 @@ class SimCluster {
 
   static bool TakesWrites(const Host& host) { return host.answers() && host.is_attached(); }
 
+  [[nodiscard]] Endpoint OldestServer() const {
+    const auto start_of = [](const auto& each) { return each.second->started_at(); };
+    return std::ranges::min_element(running_, {}, start_of)->first;
+  }
   [[nodiscard]] Host& HostOf(NodeId id) { return *std::ranges::find(hosts, id, &Host::id); }
 
   void SetLeader(Endpoint leader) {

@@ -23,6 +23,9 @@ inline constexpr std::chrono::minutes kOverdueAfter{10};
 /// A leader that has barred a node for this long has had the time to commit why.
 inline constexpr seconds kRecording{2};
 
+/// How long a server that has just started delays the answer `undecided`.
+inline constexpr milliseconds kUndecidedDelay{1500};
+
 class OwedChecker {
  public:
   OwedChecker(SimWorld& world, SimCluster& cluster, Counts& counts)
@@ -61,6 +64,7 @@ class OwedChecker {
       if (readiness.gets_clients()) history.admitted_at = now();
       if (HasLedFor(kRecording, std::max(history.changed_at, history.admitted_at)))
         history.seen_at = history.seen_at.value_or(now());
+      const bool is_admitted = IsAdmitted(host, readiness);
       if (!host.answers()) continue;
       if (IsFitFor(host, {}) && !readiness.gets_clients()) {
         world_.Violation(host.name() + " is owed nothing, but " + history.readiness);
@@ -72,7 +76,7 @@ class OwedChecker {
         if (!IsOwed(host, id)) continue;
         ++counts_[IsLeaderSettled() ? "an owed copy was judged"
                                     : "an owed copy was judged around an election"];
-        if (readiness.gets_clients()) Judge(host, id, "gets clients", LimitOfClients(host));
+        if (is_admitted) Judge(host, id, "gets clients", LimitOfClients(host));
         if (is_read) Judge(host, id, "is read", LimitOfReads(host, id));
         if (MayStandIn(host, id)) Judge(host, id, "may stand in", nullptr);
       }
@@ -94,6 +98,7 @@ class OwedChecker {
     bool is_fit = false;
     Instant doubted_at{};  ///< The last time at which that did not hold.
     std::map<ShardId, Points> owed{};
+    std::optional<Instant> delayed_since{};
     std::string readiness{};
   };
 
@@ -108,6 +113,18 @@ class OwedChecker {
   [[nodiscard]] bool IsOwed(const Host& host, ShardId id) {
     return Owns(host, cluster_.shards.at(id)) &&
            (hosts_[&host].owed[id] & ~host.disk.PointsOf(id)).any();
+  }
+
+  /// Whether a load balancer that has kept asking has got a positive answer for the running host.
+  [[nodiscard]] bool IsAdmitted(const Host& host, server::fitness::Readiness readiness) {
+    std::optional<Instant>& since = hosts_[&host].delayed_since;
+    if (!host.answers() || !cluster_.DelaysUndecided() ||
+        readiness.kind != server::fitness::Readiness::Kind::kUndecided) {
+      since.reset();
+      return readiness.gets_clients();
+    }
+    since = since.value_or(now());
+    return *since + kUndecidedDelay <= now();
   }
 
   void UpdateHistories() {
