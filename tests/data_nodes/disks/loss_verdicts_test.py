@@ -83,6 +83,8 @@ class Strays(job_kit.JobCase):
         owner, other = self.begin_with_stray(range(0))
         (good,) = Path(self.cluster.root, "backups").glob("*.manifest")
         disk_kit.restart(owner, lambda: owner.lose_shards(DATABASE))
+        # A first reading in the middle of the write would show a copy that has opened without its files.
+        pc.wait_for("the first reading", lambda: "data-node.restart" in self.cluster.must("events"), 60, 0.2)
         pc.wait_for("a write", lambda: not owner.write(DATABASE, lines([20000])))
         self.assert_ends(self.start("strays", "merge", other.tcp))
         self.assert_stays_lost()
