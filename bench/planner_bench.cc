@@ -10,12 +10,12 @@
 #include "base/random.h"
 #include "bench/benchmarks.h"
 #include "bench/report.h"
-#include "server/placement/planner.h"
+#include "supervisor/placement/planner.h"
 
 namespace almanac::bench {
 namespace {
 
-namespace placement = server::placement;
+namespace placement = supervisor::placement;
 
 constexpr std::size_t kPlannedNodes = 100;
 constexpr std::size_t kPlannedShards = 100'000;

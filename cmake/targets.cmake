@@ -42,7 +42,7 @@ function(almanac_library name)
   if(NOT ALMANAC_CLIENT_ONLY AND NOT name IN_LIST ALMANAC_HOT_LIBRARIES)
     target_compile_options(almanac_${name} PRIVATE "$<$<CONFIG:Release>:${ALMANAC_COLD_OPTIONS}>")
   endif()
-  if(name MATCHES "^(server_|(backup|ctl|daemon|offline|sim_cluster|sim_shards|store|test_data_node|wire)$)"
+  if(name MATCHES "^(server_|supervisor|(backup|ctl|daemon|offline|sim_cluster|sim_shards|store|test_data_node|wire)$)"
      AND NOT name STREQUAL "server_config")
     almanac_precompile(almanac_${name} almanac_model_headers)
   else()

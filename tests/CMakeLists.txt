@@ -8,7 +8,5 @@ if(NOT ALMANAC_PYTHON)
 endif()
 
 foreach(suite tidy openapi packages https conformance contract sim cluster data_nodes gateway influxdb console image deploy monitoring docs client mission chaos crash compat fuzz)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${suite}/CMakeLists.txt)
-    add_subdirectory(${suite})
-  endif()
+  add_subdirectory(${suite})
 endforeach()

@@ -3,6 +3,4 @@
 almanac_library(consensus
   SOURCES configuration_codec.cc membership_change.cc state_files.cc types.cc
   DEPS almanac_base)
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/raft/CMakeLists.txt)
-  add_subdirectory(raft)
-endif()
+add_subdirectory(raft)

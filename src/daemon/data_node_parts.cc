@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/os/socket.h"
 #include "model/lookups.h"
-#include "server/census/file_notes.h"
+#include "server/announcements/secret_marks.h"
+#include "supervisor/census/file_notes.h"
 #include "tls/context.h"
 
 namespace almanac::apps {
@@ -44,12 +46,26 @@ bool IsCurrent(const server::Member& member) {
          member.readability() == server::Member::Readability::kFresh;
 }
 
+supervisor::Announced AnnouncedAt(const server::AnnouncementTable& table,
+                                  const std::string& address) {
+  const auto own = table.Find(address);
+  const auto refusal = table.Find(server::RefusalMark(address).tcp_address);
+  std::vector<server::Announcement> live;
+  if (own) live.push_back(*own);
+  if (refusal) live.push_back(*refusal);
+  return {.is_live = own.has_value(),
+          .is_silent = table.IsSilent(address),
+          .was_refused = refusal.has_value(),
+          .is_refused = server::SecretUseOf(address, live) == server::SecretUse::kRefused,
+          .is_poll_refused = table.Find(server::RefusedPollMark(address).tcp_address).has_value()};
+}
+
 datanode::FileHistory HistoryAt(const store::Store& store, const std::string& address,
                                 ShardId shard) {
   const auto cluster = store.view()->cluster;
   const model::Node* node = model::FindDataNode(*cluster, address);
   return node == nullptr ? datanode::FileHistory()
-                         : server::HistoryOfFiles(*cluster, node->id, shard);
+                         : supervisor::HistoryOfFiles(*cluster, node->id, shard);
 }
 
 }  // namespace
@@ -90,9 +106,10 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       handoff_(env.clock, client_,
                {config.data_use_tls, env.shards.debug_user, env.shards.debug_password}),
       node_calls_(rpc_, handoff_),
-      observer_(
-          env.clock, node_calls_,
-          [&store = env.store] { return server::AddressesOfDataNodes(*store.view()->cluster); }),
+      observer_(env.clock, node_calls_,
+                [&store = env.store] {
+                  return supervisor::AddressesOfDataNodes(*store.view()->cluster);
+                }),
       witness_(observer_, std::bind_front(HistoryAt, std::cref(env.store))),
       files_(datanode::Client(env.clock, job_dialer_, stop_.get_token()), witness_,
              {env.shards.merge_read_rate, env.shards.merge_write_rate}),
@@ -103,19 +120,19 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       supervisor_(
           env.shards, 3 * config.election_timeout,
           {.store = env.store,
-           .announcements = env.announcements,
+           .announced = std::bind_front(AnnouncedAt, std::cref(env.announcements)),
            .clock = env.clock,
            .random = env.random,
            .background = env.background,
            .nodes = observer_,
            .copies = files_,
            .paced_copies = verified_files_,
-           .disks = server::DiskCalls::Through(rpc_),
+           .disks = supervisor::DiskCalls::Through(rpc_),
            .ping = [this](const std::string& address) { return probe_.Ping(address); },
            .list_deletes = [this](const std::string& address) { return rpc_.ListDeletes(address); },
            .is_current = [&member = env.member] { return IsCurrent(member); },
-           .on_round = std::bind_front(&server::Adopter::Observe, &adopter_),
-           .is_copy_refused = std::bind_front(&server::Adopter::IsRefused, &adopter_),
+           .on_round = std::bind_front(&supervisor::Adopter::Observe, &adopter_),
+           .is_copy_refused = std::bind_front(&supervisor::Adopter::IsRefused, &adopter_),
            .find_wrong_clocks = env.find_wrong_clocks,
            .is_dns_failing = env.is_dns_failing,
            .stop = stop_.get_token()}),
@@ -126,14 +143,14 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
                .copies = files_,
                .clock = env.clock,
                .stop = stop_.get_token(),
-               .grace = std::min<Duration>(server::kCommandGrace, env.shards.move_grace),
+               .grace = std::min<Duration>(supervisor::kCommandGrace, env.shards.move_grace),
                .capacity_percent = env.shards.capacity_percent,
                .connection_probe = connection_probe()}),
       nodes_({env.store, env.member, rpc_, probe_, shards_, calls_, env.clock}),
       held_(
           [this, &store = env.store, &clock = env.clock] {
-            return std::make_shared<const Result<server::Inventory>>(
-                server::TakeInventory(store, observer_, calls_, clock, stop_.get_token()));
+            return std::make_shared<const Result<supervisor::Inventory>>(
+                supervisor::TakeInventory(store, observer_, calls_, clock, stop_.get_token()));
           },
           pool_),
       departed_(

@@ -15,16 +15,16 @@
 #include "base/error.h"
 #include "base/os/thread.h"
 #include "config/config.h"
-#include "daemon/supervisor.h"
 #include "datanode/client.h"
 #include "datanode/spare_dialer.h"
 #include "http/client/client.h"
 #include "server/api/api_context.h"
 #include "server/nodes/data_nodes.h"
-#include "server/shards/copies/file_copies.h"
-#include "server/shards/orders/adoption.h"
-#include "server/shards/orders/shard_moves.h"
 #include "server/watch/departed_hosts.h"
+#include "supervisor/copies/file_copies.h"
+#include "supervisor/jobs/orders/adoption.h"
+#include "supervisor/jobs/orders/shard_moves.h"
+#include "supervisor/supervisor.h"
 
 namespace almanac::apps {
 
@@ -48,7 +48,7 @@ struct DataNodeEnvironment {
   WorkerPool& background;  ///< As in SupervisorEffects.
   /// These two are for the census.
   std::function<std::map<NodeId, Duration>()> find_wrong_clocks;
-  server::DnsCheck is_dns_failing;
+  supervisor::DnsCheck is_dns_failing;
 };
 
 /// Thread-safe once made.
@@ -58,12 +58,12 @@ class DataNodeParts {
   DataNodeParts(const DataNodeParts&) = delete;
   DataNodeParts& operator=(const DataNodeParts&) = delete;
 
-  [[nodiscard]] Supervisor& supervisor() { return supervisor_; }
-  [[nodiscard]] server::ConnectionProbe connection_probe() const {
+  [[nodiscard]] supervisor::Supervisor& supervisor() { return supervisor_; }
+  [[nodiscard]] supervisor::ConnectionProbe connection_probe() const {
     return std::bind_front(&datanode::Client::TestConnection, &rpc_);
   }
   [[nodiscard]] server::DataNodes& nodes() { return nodes_; }
-  [[nodiscard]] server::ShardMoves& shards() { return shards_; }
+  [[nodiscard]] supervisor::ShardMoves& shards() { return shards_; }
   [[nodiscard]] server::HeldCopiesQuestion& held() { return held_; }
   [[nodiscard]] const server::DepartedHosts& departed() const { return departed_; }
   /// For requests that wait for data nodes.
@@ -89,12 +89,12 @@ class DataNodeParts {
   datanode::NetworkNodeCalls node_calls_;
   datanode::NodeObserver observer_;
   datanode::Witness witness_;
-  server::copies::FileCopies files_;
-  server::copies::FileCopies verified_files_;
+  supervisor::copies::FileCopies files_;
+  supervisor::copies::FileCopies verified_files_;
   datanode::HttpDataNodeProbe probe_;
-  server::Adopter adopter_;
-  Supervisor supervisor_;
-  server::ShardMoves shards_;
+  supervisor::Adopter adopter_;
+  supervisor::Supervisor supervisor_;
+  supervisor::ShardMoves shards_;
   server::DataNodes nodes_;
   server::HeldCopiesQuestion held_;
   server::DepartedHosts departed_;

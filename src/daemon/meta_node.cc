@@ -25,10 +25,10 @@
 #include "server/leases/leases.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/peer/http_peer_api.h"
-#include "server/shards/orders/self_healer.h"
 #include "server/tie_breaker/tie_breakers.h"
 #include "server/upgrade/upgrade_gate.h"
 #include "store/store.h"
+#include "supervisor/jobs/orders/self_healer.h"
 
 namespace almanac::apps {
 namespace {
@@ -120,10 +120,10 @@ struct MetaNode::Parts {
   ReadParts reads;
   server::HostClockReader host_clocks;
   DataNodeParts data_nodes;
-  Supervisor& supervisor;
+  supervisor::Supervisor& supervisor;
   server::Leases leases;
-  server::JobStarter job_starter;
-  server::SelfHealer healer;
+  supervisor::JobStarter job_starter;
+  supervisor::SelfHealer healer;
   server::ServerWatch servers;
   server::TieBreakers tie_breakers;
   server::ExpiryGuard expiries;
@@ -177,7 +177,8 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
       job_starter({store, supervisor.census(), supervisor.jobs(), supervisor.verifier(), env.clock,
                    config.shards.capacity_percent, data_nodes.connection_probe()}),
       healer(config.shards.heal_after,
-             {store, membership.member(), supervisor.census(), job_starter, env.clock}),
+             {store, [this] { return membership.member().leadership().is_serving; },
+              supervisor.census(), job_starter, env.clock}),
       servers({{membership.member(), store, peers, env.clock},
                announcements,
                supervisor.census(),
@@ -210,7 +211,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
                      config.meta.retention_autocreate},
           .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases,
                    supervisor.census(), supervisor.verifier(),
-                   std::bind_front(&server::ReturnWatch::RenewMarker, &supervisor.losses()),
+                   std::bind_front(&supervisor::ReturnWatch::RenewMarker, &supervisor.losses()),
                    supervisor.verdicts(), expiries},
           .jobs = {job_starter, healer},
           .observed = {announcements, HealthFrom(), MetricsFrom(), requests},

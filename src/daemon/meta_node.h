@@ -24,11 +24,11 @@
 #include "http/client/client.h"
 #include "http/server/exchange.h"
 #include "server/auth/authenticator.h"
-#include "server/census/census.h"
 #include "server/membership/join/admission.h"
 #include "server/watch/departed_hosts.h"
 #include "store/meta_directory.h"
 #include "store/node_file.h"
+#include "supervisor/census/census.h"
 
 namespace almanac::apps {
 
@@ -65,7 +65,7 @@ struct MetaNodeEnvironment {
   std::function<std::optional<std::chrono::sys_seconds>()> certificate_expiry = [] {
     return std::optional<std::chrono::sys_seconds>();
   };
-  server::DnsCheck is_dns_failing = nullptr;  ///< For the census. Optional.
+  supervisor::DnsCheck is_dns_failing = nullptr;  ///< For the census. Optional.
 };
 
 /// Thread-safe. Stopped before it is destroyed, and its pools after that.

@@ -18,7 +18,5 @@ almanac_library(http_rope_gzip SOURCES rope_gzip.cc DEPS almanac_base PRIVATE_DE
 almanac_test(http_rope_gzip_test PROGRAM foundation_tests PRESETS release asan tsan
   SOURCES rope_gzip_test.cc DEPS almanac_http almanac_http_rope_gzip)
 foreach(side server client)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${side}/CMakeLists.txt)
-    add_subdirectory(${side})
-  endif()
+  add_subdirectory(${side})
 endforeach()

@@ -3,18 +3,12 @@
 almanac_library(testing
   SOURCES faulty_file_system.cc single_node_consensus.cc temporary_directory.cc
   DEPS almanac_base almanac_consensus)
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/sim/CMakeLists.txt)
-  add_subdirectory(sim)
-endif()
+add_subdirectory(sim)
 almanac_test(storage_format_test PROGRAM state_tests
   SOURCES storage_format_test.cc
   DEPS almanac_raft_log almanac_raft_snapshot almanac_store almanac_testing
   DEFINITIONS ALMANAC_STORAGE_FORMAT="${CMAKE_SOURCE_DIR}/docs/storage_format.md")
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/cluster/CMakeLists.txt)
-  add_subdirectory(cluster)
-endif()
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/data_node/CMakeLists.txt)
-  add_subdirectory(data_node)
-endif()
+add_subdirectory(cluster)
+add_subdirectory(data_node)
 add_subdirectory(kits)
 add_subdirectory(sim/absences)

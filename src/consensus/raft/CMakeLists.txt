@@ -5,9 +5,7 @@ set(raft_sources
   transfer.cc write_queue.cc)
 almanac_library(raft SOURCES ${raft_sources} DEPS almanac_consensus PRIVATE_DEPS almanac_engine)
 foreach(part log snapshot transport node)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
-    add_subdirectory(${part})
-  endif()
+  add_subdirectory(${part})
 endforeach()
 almanac_test(raft_test PROGRAM consensus_tests
   SOURCES large_appends_test.cc snapshotting_test.cc write_queue_test.cc

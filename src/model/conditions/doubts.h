@@ -25,8 +25,8 @@
 //   30     the same process of A lists the shard    held           kLostPoints (30)
 //   40     a repair that began after 30 has ended   held           none
 //
-// server/census/copy_review.h compares the observations with this record, and server/fitness says
-// what each cause bars.
+// supervisor/census/copy_review.h compares the observations with this record, and
+// supervisor/fitness says what each cause bars.
 //
 // Layer: model. Pure.
 #pragma once

@@ -18,9 +18,7 @@
 #include "server/api/relay.h"
 #include "server/api/shared_question.h"
 #include "server/auth/authenticator.h"
-#include "server/census/inventory.h"
 #include "server/failover/failover.h"
-#include "server/gateways/verdict_desk.h"
 #include "server/health/gather.h"
 #include "server/leases/leases.h"
 #include "server/membership/join/admission.h"
@@ -29,12 +27,19 @@
 #include "server/membership/remove/retirement.h"
 #include "server/metrics/metrics_text.h"
 #include "server/nodes/data_nodes.h"
-#include "server/shards/orders/shard_moves.h"
 #include "server/watch/departed_hosts.h"
 #include "server/watch/encoded_view.h"
 #include "server/watch/first_reads.h"
 #include "server/watch/watch_hub.h"
 #include "store/store.h"
+#include "supervisor/census/inventory.h"
+#include "supervisor/gateways/verdict_desk.h"
+#include "supervisor/jobs/orders/shard_moves.h"
+
+namespace almanac::supervisor {
+class JobStarter;
+class SelfHealer;
+}  // namespace almanac::supervisor
 
 namespace almanac::server {
 
@@ -53,7 +58,7 @@ struct MembershipServices {
 using GroupIndex = SharedQuestion<std::optional<MetaIndex>>;
 
 /// What all data nodes say of their copies. Null: nobody has time to ask them.
-using HeldCopiesQuestion = SharedQuestion<std::shared_ptr<const Result<Inventory>>>;
+using HeldCopiesQuestion = SharedQuestion<std::shared_ptr<const Result<supervisor::Inventory>>>;
 
 /// The metadata as it is read and followed.
 struct ReadServices {
@@ -79,23 +84,20 @@ class ExpiryGuard;
 /// What data nodes are asked for, and what they ask for.
 struct DataServices {
   DataNodes& nodes;
-  ShardMoves& shards;
+  supervisor::ShardMoves& shards;
   HeldCopiesQuestion& held;
   Leases& leases;
-  Census& census;
-  Verifier& verifier;
+  supervisor::Census& census;
+  supervisor::Verifier& verifier;
   std::function<Status(NodeId)> renew_marker;  ///< ReturnWatch::RenewMarker().
-  VerdictDesk& verdicts;
+  supervisor::VerdictDesk& verdicts;
   ExpiryGuard& expiries;
 };
 
-class JobStarter;
-class SelfHealer;
-
 /// Plans, and the jobs that carry them out.
 struct JobServices {
-  JobStarter& starter;
-  const SelfHealer& healer;
+  supervisor::JobStarter& starter;
+  const supervisor::SelfHealer& healer;
 };
 
 /// How the cluster and this server are seen to be doing.

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "server/api/call.h"
-#include "server/shards/orders/shard_moves.h"
+#include "supervisor/jobs/orders/shard_moves.h"
 
 namespace almanac::server::routes {
 
@@ -64,9 +64,9 @@ void Execute(const CallPtr& call);
 
 // routes_data_nodes.cc
 /// Only `force=true` forces.
-[[nodiscard]] Force ForceOf(const CallPtr& call);
+[[nodiscard]] supervisor::Force ForceOf(const CallPtr& call);
 /// 204, with the warning if there is one.
-void ReplyCompleted(const CallPtr& call, const Completion& completion);
+void ReplyCompleted(const CallPtr& call, const supervisor::Completion& completion);
 void AddData(const CallPtr& call);
 void ExpectData(const CallPtr& call);
 void RemoveData(const CallPtr& call);

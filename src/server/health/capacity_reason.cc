@@ -9,18 +9,18 @@
 #include "base/text/shell_word.h"
 #include "model/lookups.h"
 #include "model/placement/homes.h"
-#include "server/placement/capacity.h"
-#include "server/placement/plan_notes.h"
-#include "server/placement/room.h"
+#include "supervisor/placement/capacity.h"
+#include "supervisor/placement/plan_notes.h"
+#include "supervisor/placement/room.h"
 
 namespace almanac::server {
 namespace {
 
 /// The bytes that the node holds of each database that is kept together.
 std::map<std::string, std::uint64_t> BytesKeptTogether(const model::Cluster& cluster,
-                                                       const ShardListing& listing) {
+                                                       const supervisor::ShardListing& listing) {
   std::map<std::string, std::uint64_t> bytes;
-  for (const ListedCopy& copy : listing.copies) {
+  for (const supervisor::ListedCopy& copy : listing.copies) {
     const model::ShardView shard = model::FindShard(cluster, copy.shard);
     if (shard && shard.is_live && model::RulesOf(cluster).IsTogether(shard.database->name)) {
       bytes[shard.database->name] += copy.bytes;
@@ -31,11 +31,12 @@ std::map<std::string, std::uint64_t> BytesKeptTogether(const model::Cluster& clu
 
 }  // namespace
 
-std::optional<HealthReason> CapacityReason(const ClusterFacts& facts, const DataNodeReport& node) {
-  const auto capacity = placement::CapacityOf(*facts.cluster, node.node.id);
+std::optional<HealthReason> CapacityReason(const ClusterFacts& facts,
+                                           const supervisor::DataNodeReport& node) {
+  const auto capacity = supervisor::placement::CapacityOf(*facts.cluster, node.node.id);
   if (!capacity) return std::nullopt;
   const auto fits = [limit = *capacity, &facts](std::uint64_t bytes) {
-    return placement::FitsCapacity(limit, facts.capacity_percent, bytes, 0, 0);
+    return supervisor::placement::FitsCapacity(limit, facts.capacity_percent, bytes, 0, 0);
   };
   if (fits(node.bytes())) return std::nullopt;
   HealthReason reason{
@@ -49,7 +50,8 @@ std::optional<HealthReason> CapacityReason(const ClusterFacts& facts, const Data
       .commands = {"influxd-ctl usage"}};
   for (const auto& [name, bytes] : BytesKeptTogether(*facts.cluster, *node.listing)) {
     if (fits(bytes)) continue;
-    reason.text += "; " + placement::NameDatabases({name}) + " alone takes " + FormatBytes(bytes);
+    reason.text +=
+        "; " + supervisor::placement::NameDatabases({name}) + " alone takes " + FormatBytes(bytes);
     reason.advice =
         "that database is kept together, so each of its homes holds all of it, and more nodes of "
         "this size cannot help; delete points, shorten a retention policy, or enlarge the homes' "

@@ -14,6 +14,6 @@ namespace almanac::server {
 
 /// Returns no reason if the node has no capacity label, or stays within `capacity-percent`.
 [[nodiscard]] std::optional<HealthReason> CapacityReason(const ClusterFacts& facts,
-                                                         const DataNodeReport& node);
+                                                         const supervisor::DataNodeReport& node);
 
 }  // namespace almanac::server

@@ -48,14 +48,16 @@ constexpr NodeFault kStrayFault = {"stray-copies", "hold stray copies, which no 
 
 /// Returns the down owners of the shards that have this health. Returns none if one of those shards
 /// would still be faulty after these owners had returned.
-std::vector<NodeId> AbsentOwners(const CensusReport& census, ShardHealth health) {
+std::vector<NodeId> AbsentOwners(const supervisor::CensusReport& census,
+                                 supervisor::ShardHealth health) {
   std::set<NodeId> absent;
-  for (const ShardFault& fault : census.shards->faults) {
-    const ShardStanding& shard = fault.standing;
+  for (const supervisor::ShardFault& fault : census.shards->faults) {
+    const supervisor::ShardStanding& shard = fault.standing;
     if (shard.health != health) continue;
     const std::size_t owners = shard.replicas.size() + shard.down.size() + shard.incomplete.size() +
                                shard.behind.size() + shard.unindexed.size();
-    const bool lacks_owner = health == ShardHealth::kUnderReplicated && owners < shard.wanted;
+    const bool lacks_owner =
+        health == supervisor::ShardHealth::kUnderReplicated && owners < shard.wanted;
     if (!shard.missing.empty() || lacks_owner) return {};
     absent.insert(shard.down.begin(), shard.down.end());
   }
@@ -63,17 +65,18 @@ std::vector<NodeId> AbsentOwners(const CensusReport& census, ShardHealth health)
 }
 
 /// The nodes that a reason concerns. Reasons name only a few down nodes, so the census is used.
-std::vector<NodeId> NodesOf(const HealthReason& reason, const CensusReport& census) {
-  if (reason.code == "shards-unavailable") return AbsentOwners(census, ShardHealth::kUnavailable);
+std::vector<NodeId> NodesOf(const HealthReason& reason, const supervisor::CensusReport& census) {
+  if (reason.code == "shards-unavailable")
+    return AbsentOwners(census, supervisor::ShardHealth::kUnavailable);
   if (reason.code == "shards-under-replicated") {
-    return AbsentOwners(census, ShardHealth::kUnderReplicated);
+    return AbsentOwners(census, supervisor::ShardHealth::kUnderReplicated);
   }
   const bool wants_refused = reason.code == "token-refused";
   const bool wants_unresolved = reason.code == "data-node-unresolved";
   if (!wants_refused && !wants_unresolved && reason.code != "data-node-down") return reason.nodes;
   std::vector<NodeId> nodes;
-  for (const DataNodeReport& node : census.nodes) {
-    const bool is_down = node.state == DataNodeState::kDown && !node.is_refused &&
+  for (const supervisor::DataNodeReport& node : census.nodes) {
+    const bool is_down = node.state == supervisor::DataNodeState::kDown && !node.is_refused &&
                          !node.is_in_maintenance && !node.is_unresolved;
     if (wants_refused ? node.is_refused : wants_unresolved ? node.is_unresolved : is_down)
       nodes.push_back(node.node.id);
@@ -120,15 +123,16 @@ Cause* FindExplanation(const HealthReason& reason, std::vector<Cause>& causes) {
 }
 
 /// Whether the owners of every unavailable shard run without its files, and no other node has them.
-bool AreUnavailableShardsLost(const CensusReport& census) {
-  return RescueCommands(census).empty() &&
-         std::ranges::all_of(census.shards->faults, [](const ShardFault& fault) {
-           return fault.standing.health != ShardHealth::kUnavailable || fault.standing.down.empty();
+bool AreUnavailableShardsLost(const supervisor::CensusReport& census) {
+  return supervisor::RescueCommands(census).empty() &&
+         std::ranges::all_of(census.shards->faults, [](const supervisor::ShardFault& fault) {
+           return fault.standing.health != supervisor::ShardHealth::kUnavailable ||
+                  fault.standing.down.empty();
          });
 }
 
 /// The cause that states the same fault as `reason` in other words, or null.
-Cause* FindSameFault(const HealthReason& reason, const CensusReport& census,
+Cause* FindSameFault(const HealthReason& reason, const supervisor::CensusReport& census,
                      std::vector<Cause>& causes) {
   const auto found = std::ranges::find_if(causes, [&](const Cause& cause) {
     const HealthReason& fault = cause.fault;
@@ -149,11 +153,11 @@ void MergeIntoFault(const HealthReason& sibling, HealthReason* fault) {
 }
 
 std::string NameSeveral(const HealthReason& fault, const NodeFault& kind,
-                        const CensusReport& census) {
+                        const supervisor::CensusReport& census) {
   std::string text = std::to_string(fault.nodes.size()) + " data nodes ";
   text.append(kind.of_several).append(": ");
   for (std::size_t i = 0; i < fault.nodes.size() && i < kCauseNodesNamed; ++i) {
-    const DataNodeReport* node = census.Find(fault.nodes[i]);
+    const supervisor::DataNodeReport* node = census.Find(fault.nodes[i]);
     if (node != nullptr) text.append(i == 0 ? "" : ", ").append(node->node.tcp_address);
   }
   if (fault.nodes.size() > kCauseNodesNamed) {
@@ -162,7 +166,7 @@ std::string NameSeveral(const HealthReason& fault, const NodeFault& kind,
   return text;
 }
 
-void Reword(const CensusReport& census, Cause* cause) {
+void Reword(const supervisor::CensusReport& census, Cause* cause) {
   HealthReason& fault = cause->fault;
   const NodeFault* kind = FindNodeFault(fault.code);
   if (kind != nullptr && !kind->of_several.empty() && fault.nodes.size() > 1) {
@@ -189,7 +193,7 @@ void Reword(const CensusReport& census, Cause* cause) {
 }  // namespace
 
 std::vector<Cause> GroupByCause(const std::vector<HealthReason>& reasons,
-                                const CensusReport& census) {
+                                const supervisor::CensusReport& census) {
   std::vector<HealthReason> ranked = reasons;
   std::ranges::stable_sort(ranked, {}, RankOf);
   std::vector<Cause> causes;

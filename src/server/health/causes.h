@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "server/census/census_report.h"
 #include "server/health/cluster_status.h"
+#include "supervisor/census/census_report.h"
 
 namespace almanac::server {
 
@@ -26,6 +26,6 @@ struct Cause {
 
 /// Every reason is in exactly one cause. The worst cause comes first.
 [[nodiscard]] std::vector<Cause> GroupByCause(const std::vector<HealthReason>& reasons,
-                                              const CensusReport& census);
+                                              const supervisor::CensusReport& census);
 
 }  // namespace almanac::server

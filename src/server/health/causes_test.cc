@@ -26,7 +26,7 @@ class Causes : public ::testing::Test {
   Causes() {
     census_.shards = tally_;
     for (std::uint64_t id = 1; id <= 9; ++id) {
-      DataNodeReport& node = census_.nodes.emplace_back();
+      supervisor::DataNodeReport& node = census_.nodes.emplace_back();
       node.node.id = NodeId(id);
       node.node.tcp_address = "d" + std::to_string(id) + ":8088";
     }
@@ -39,19 +39,19 @@ class Causes : public ::testing::Test {
                                               .nodes = std::move(nodes)});
   }
   void Stop(std::uint64_t id) {
-    DataNodeReport& node = census_.nodes.at(id - 1);
-    node.state = DataNodeState::kDown;
+    supervisor::DataNodeReport& node = census_.nodes.at(id - 1);
+    node.state = supervisor::DataNodeState::kDown;
     HealthReason& reason = Add("data-node-down", {NodeId(id)});
     reason.commands = {"influxd-ctl heal " + node.node.tcp_address};
     reason.dangerous = {DataNodeRemoval(census_, node)};
   }
-  ShardStanding& AddShard(ShardHealth health, std::vector<NodeId> down) {
-    ShardStanding& standing = tally_->faults.emplace_back().standing;
+  supervisor::ShardStanding& AddShard(supervisor::ShardHealth health, std::vector<NodeId> down) {
+    supervisor::ShardStanding& standing = tally_->faults.emplace_back().standing;
     standing.health = health;
     standing.wanted = 2;
     standing.down = std::move(down);
-    if (health == ShardHealth::kUnavailable) ++tally_->unavailable;
-    if (health == ShardHealth::kUnderReplicated) standing.replicas = {NodeId(9)};
+    if (health == supervisor::ShardHealth::kUnavailable) ++tally_->unavailable;
+    if (health == supervisor::ShardHealth::kUnderReplicated) standing.replicas = {NodeId(9)};
     return standing;
   }
   /// "code(effect,effect)" for each cause.
@@ -67,14 +67,15 @@ class Causes : public ::testing::Test {
     return lines;
   }
 
-  std::shared_ptr<ShardTally> tally_ = std::make_shared<ShardTally>();
-  CensusReport census_;
+  std::shared_ptr<supervisor::ShardTally> tally_ = std::make_shared<supervisor::ShardTally>();
+  supervisor::CensusReport census_;
   std::vector<HealthReason> reasons_;
 };
 
 TEST_F(Causes, TwoNodesThatAreDownAreOneCause) {
-  for (int i = 0; i < 10; ++i) AddShard(ShardHealth::kUnavailable, {NodeId(1), NodeId(2)});
-  AddShard(ShardHealth::kUnderReplicated, {NodeId(2)});
+  for (int i = 0; i < 10; ++i)
+    AddShard(supervisor::ShardHealth::kUnavailable, {NodeId(1), NodeId(2)});
+  AddShard(supervisor::ShardHealth::kUnderReplicated, {NodeId(2)});
   Add("shards-unavailable").hides_points = true;
   Add("shards-under-replicated");
   Stop(1);
@@ -141,9 +142,9 @@ TEST_F(Causes, NodesWhoseReplicasWereReplacedNeedNoHeal) {
 }
 
 TEST_F(Causes, AShardThatStartingTheNodeWouldNotRepairKeepsItsAdvice) {
-  AddShard(ShardHealth::kUnavailable, {NodeId(1)});
-  AddShard(ShardHealth::kUnavailable, {}).missing = {NodeId(3)};
-  AddShard(ShardHealth::kUnderReplicated, {NodeId(1)}).wanted = 3;
+  AddShard(supervisor::ShardHealth::kUnavailable, {NodeId(1)});
+  AddShard(supervisor::ShardHealth::kUnavailable, {}).missing = {NodeId(3)};
+  AddShard(supervisor::ShardHealth::kUnderReplicated, {NodeId(1)}).wanted = 3;
   Add("shards-unavailable").hides_points = true;
   Add("shards-under-replicated");
   Stop(1);
@@ -153,8 +154,8 @@ TEST_F(Causes, AShardThatStartingTheNodeWouldNotRepairKeepsItsAdvice) {
 
 TEST_F(Causes, CountsTheNodesThatHaveNoReasonOfTheirOwn) {
   Stop(1);
-  for (std::size_t i = 1; i < 7; ++i) census_.nodes[i].state = DataNodeState::kDown;
-  AddShard(ShardHealth::kUnderReplicated, {NodeId(7)});
+  for (std::size_t i = 1; i < 7; ++i) census_.nodes[i].state = supervisor::DataNodeState::kDown;
+  AddShard(supervisor::ShardHealth::kUnderReplicated, {NodeId(7)});
   Add("shards-under-replicated");
   EXPECT_THAT(Outline(), ElementsAre("data-node-down(shards-under-replicated)"));
   EXPECT_EQ(GroupByCause(reasons_, census_).at(0).fault.text,
@@ -172,21 +173,21 @@ TEST_F(Causes, AFaultExplainsOnlyTheReasonsOfItsNode) {
 }
 
 TEST_F(Causes, LostFilesAndAnUnreachableReceiverAreEachOneCause) {
-  AddShard(ShardHealth::kUnavailable, {}).missing = {NodeId(3)};
+  AddShard(supervisor::ShardHealth::kUnavailable, {}).missing = {NodeId(3)};
   Add("shards-lost").hides_points = true;
   Add("shards-unavailable").hides_points = true;
   Add("handoff-stalled", {NodeId(2)});
   Add("handoff-stalled", {NodeId(2)});
   EXPECT_THAT(Outline(),
               ElementsAre("shards-lost(shards-unavailable)", "handoff-stalled(handoff-stalled)"));
-  AddShard(ShardHealth::kUnavailable, {NodeId(1)});
+  AddShard(supervisor::ShardHealth::kUnavailable, {NodeId(1)});
   EXPECT_THAT(Outline(), Contains("shards-unavailable()"));
 }
 
 TEST_F(Causes, ALostQuorumComesFirstAndARefusedTokenExplainsItsShards) {
   census_.nodes[0].is_refused = true;
-  census_.nodes[0].state = DataNodeState::kDown;
-  AddShard(ShardHealth::kUnavailable, {NodeId(1)});
+  census_.nodes[0].state = supervisor::DataNodeState::kDown;
+  AddShard(supervisor::ShardHealth::kUnavailable, {NodeId(1)});
   Add("no-leader").verdict = Verdict::kFail;
   Add("shards-unavailable").hides_points = true;
   Add("token-refused");
@@ -211,9 +212,9 @@ TEST_F(Causes, StraysOfSeveralNodesAreOneCauseWithoutCommandsForANodeThatIsDown)
 
 TEST_F(Causes, TheLossOfARemovalIsNeverUnderstated) {
   EXPECT_THAT(DataNodeRemoval(census_, census_.nodes[0]).loss, HasSubstr("has another replica"));
-  AddShard(ShardHealth::kUnavailable, {NodeId(1)});
+  AddShard(supervisor::ShardHealth::kUnavailable, {NodeId(1)});
   EXPECT_THAT(DataNodeRemoval(census_, census_.nodes[0]).loss, HasSubstr("points of 1 shard that"));
-  tally_->unavailable = ShardTally::kFaultsMax + 1;
+  tally_->unavailable = supervisor::ShardTally::kFaultsMax + 1;
   EXPECT_THAT(DataNodeRemoval(census_, census_.nodes[0]).loss, HasSubstr("at least 1 shard"));
 }
 

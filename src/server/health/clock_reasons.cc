@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/go/go_duration.h"
-#include "server/census/census_report.h"
+#include "supervisor/census/census_report.h"
 
 namespace almanac::server {
 namespace {
@@ -26,8 +26,9 @@ struct SeenClock {
 
 std::vector<SeenClock> SeenClocks(const ClusterFacts& facts) {
   std::vector<SeenClock> clocks;
-  for (const DataNodeReport& node : facts.health.census->nodes) {
-    if (node.state == DataNodeState::kDown || !node.activity || node.clock_error != Duration())
+  for (const supervisor::DataNodeReport& node : facts.health.census->nodes) {
+    if (node.state == supervisor::DataNodeState::kDown || !node.activity ||
+        node.clock_error != Duration())
       continue;
     if (const auto offset = node.activity->clock_offset) {
       clocks.push_back({"data node " + node.node.tcp_address, *offset, {node.node.id}});
@@ -70,7 +71,7 @@ std::vector<HealthReason> ClockReasons(const ClusterFacts& facts) {
         });
       }).offset;
   std::vector<HealthReason> reasons;
-  for (const DataNodeReport& node : facts.health.census->nodes) {
+  for (const supervisor::DataNodeReport& node : facts.health.census->nodes) {
     if (node.clock_error == Duration()) continue;
     reasons.push_back(ClockReason({"data node " + node.node.tcp_address, {}, {node.node.id}},
                                   std::clamp(node.clock_error, -kOffsetMax, kOffsetMax)));

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "model/expiry.h"
-#include "server/census/census_report.h"
 #include "server/health/clock_reader.h"
+#include "supervisor/census/census_report.h"
 
 namespace almanac::server {
 
@@ -58,8 +58,8 @@ template <typename Agrees>
       const auto is_far = [&](const ClockReading& other) {
         const Duration distance(
             ClampedSum(sign * own.shown.unix_nanos, -sign * other.At(own.read_at).unix_nanos));
-        if (distance >= kClockErrorMax) nearest = std::min(nearest, distance);
-        return distance >= kClockErrorMax;
+        if (distance >= supervisor::kClockErrorMax) nearest = std::min(nearest, distance);
+        return distance >= supervisor::kClockErrorMax;
       };
       if (DoMostHostsAgree(clocks, is_far)) errors[id] = sign * nearest;
     }

@@ -12,12 +12,12 @@
 #include "model/conditions/maintenance.h"
 #include "model/events/event_history.h"
 #include "model/lookups.h"
-#include "server/census/census_report.h"
-#include "server/fitness/standing.h"
 #include "server/health/node_reasons.h"
 #include "server/health/notes.h"
 #include "server/health/waiting_nodes.h"
 #include "server/leases/querier_advice.h"
+#include "supervisor/census/census_report.h"
+#include "supervisor/fitness/standing.h"
 
 namespace almanac::server {
 namespace {
@@ -52,9 +52,11 @@ std::size_t SpareServers(const std::vector<ServerStatus>& servers) {
   return up - std::min(up, voters / 2 + 1);
 }
 
-std::size_t SpareDataNodes(const CensusReport& census) {
-  const auto up = static_cast<std::size_t>(std::ranges::count_if(
-      census.nodes, [](const DataNodeReport& node) { return node.state != DataNodeState::kDown; }));
+std::size_t SpareDataNodes(const supervisor::CensusReport& census) {
+  const auto up = static_cast<std::size_t>(
+      std::ranges::count_if(census.nodes, [](const supervisor::DataNodeReport& node) {
+        return node.state != supervisor::DataNodeState::kDown;
+      }));
   return std::max<std::size_t>(census.shards->fewest_replicas.value_or(up), 1) - 1;
 }
 
@@ -104,7 +106,7 @@ void AddCertificates(const ClusterFacts& facts, ClusterStatus* status) {
          {"systemctl reload influxd-meta"}});
   }
   std::size_t count = 0;
-  for (const DataNodeReport& node : facts.health.census->nodes) {
+  for (const supervisor::DataNodeReport& node : facts.health.census->nodes) {
     const std::optional<WallTime> expiry = node.certificate_expiry;
     if (!expiry || expiry->unix_nanos > facts.now.unix_nanos + kCertificateNotice.count()) continue;
     if (++count > kNodeReasonsMax) break;
@@ -139,7 +141,8 @@ std::size_t ExcuseServers(const ClusterFacts& facts, HealthFacts* health) {
 /// Adds a note, or a warning if no node runs the continuous queries.
 void AddUnsafeQueriers(const ClusterFacts& facts, ClusterStatus* status) {
   const auto& [nodes, stopped_since, ahead] = facts.unsafe_queriers;
-  if (const DataNodeReport* holder = ahead ? facts.health.census->Find(ahead->node) : nullptr;
+  if (const supervisor::DataNodeReport* holder =
+          ahead ? facts.health.census->Find(ahead->node) : nullptr;
       ahead && holder != nullptr) {
     status->reasons.push_back(
         {.code = "continuous-queries-ahead",
@@ -151,8 +154,8 @@ void AddUnsafeQueriers(const ClusterFacts& facts, ClusterStatus* status) {
   }
   if (nodes.empty()) return;
   const WallTime last_run = stopped_since.value_or(WallTime());
-  const RestartAdvice advice = AdviseRestart(fitness::Judge(*facts.health.census), nodes,
-                                             last_run == WallTime() ? facts.now : last_run);
+  const RestartAdvice advice = AdviseRestart(supervisor::fitness::Judge(*facts.health.census),
+                                             nodes, last_run == WallTime() ? facts.now : last_run);
   HealthReason reason{
       .code = "continuous-queries-unsafe", .text = advice.cause, .advice = advice.remedy};
   // The tool would print a note's command in place of its advice.
@@ -179,16 +182,16 @@ void BlameDnsFirst(ClusterStatus* status) {
 
 /// The verified shards, less those with a handoff queue, whose points may be on no replica yet.
 std::size_t CountVerified(const ClusterFacts& facts) {
-  const CensusReport& census = *facts.health.census;
+  const supervisor::CensusReport& census = *facts.health.census;
   std::size_t verified = census.shards->verified;
   if (!facts.watches_activity) return verified;
-  const fitness::Judge judge(census);
+  const supervisor::fitness::Judge judge(census);
   std::set<ShardId> queued;
   for (const auto& [shard, owner] : census.QueuedCopies()) queued.insert(shard);
   for (const ShardId id : queued) {
     const model::ShardView shard = model::FindShard(*census.cluster, id);
-    if (shard && shard.is_live && shard.database->name != kMonitorDatabaseName && verified > 0 &&
-        Classify(judge, {id, shard.owners->list(), {}}, 1).is_verified) {
+    if (shard && shard.is_live && shard.database->name != datanode::kMonitorDatabaseName &&
+        verified > 0 && Classify(judge, {id, shard.owners->list(), {}}, 1).is_verified) {
       --verified;
     }
   }
@@ -216,13 +219,13 @@ Severity SeverityOf(const HealthReason& reason) {
 }
 
 ClusterStatus AssessCluster(const ClusterFacts& facts) {
-  const CensusReport& census = *facts.health.census;
+  const supervisor::CensusReport& census = *facts.health.census;
   ClusterStatus status;
   status.servers = ServersOf(facts.health);
   // Do not also report as silent a node that is down, or has only just returned.
   HealthFacts health = facts.health;
-  for (const DataNodeReport& node : census.nodes) {
-    if (node.state == DataNodeState::kDown ||
+  for (const supervisor::DataNodeReport& node : census.nodes) {
+    if (node.state == supervisor::DataNodeState::kDown ||
         node.presence.returned_at > facts.instant - kAnnouncingTime) {
       std::erase(health.silent_nodes, node.node.http_address);
     }
@@ -243,7 +246,8 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   for (HealthReason& reason : DataNodeReasons(facts)) status.reasons.push_back(std::move(reason));
   for (HealthReason& reason : ClockReasons(facts)) status.reasons.push_back(std::move(reason));
   for (const HealthReason& reason : facts.refused_expiries) status.reasons.push_back(reason);
-  if (std::ranges::any_of(census.nodes, &DataNodeReport::is_unresolved)) BlameDnsFirst(&status);
+  if (std::ranges::any_of(census.nodes, &supervisor::DataNodeReport::is_unresolved))
+    BlameDnsFirst(&status);
   AddUnregistered(facts, &status.reasons);
   AddCertificates(facts, &status);
   AddUnsafeQueriers(facts, &status);

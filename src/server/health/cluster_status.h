@@ -16,11 +16,11 @@
 #include <vector>
 
 #include "server/announcements/announcement.h"
-#include "server/census/census_report.h"
 #include "server/health/health.h"
 #include "server/leases/querier_rule.h"
-#include "server/shards/driver/delayed_deletion.h"
-#include "server/shards/verify/delete_watch.h"
+#include "supervisor/census/census_report.h"
+#include "supervisor/jobs/driver/delayed_deletion.h"
+#include "supervisor/verify/delete_watch.h"
 
 namespace almanac::server {
 
@@ -42,9 +42,9 @@ struct ClusterFacts {
   /// For how long continuous queries have existed, and no data node has asked for their lease.
   Duration querier_silence{};
   bool verifies = false;  ///< Whether the leader compares replicas by itself.
-  RunningDeletes deletes{};
+  supervisor::RunningDeletes deletes{};
   UnsafeQueriers unsafe_queriers{};
-  std::vector<DelayedDeletion> delayed_deletions{};
+  std::vector<supervisor::DelayedDeletion> delayed_deletions{};
   std::map<NodeId, std::uint64_t> slow_merges{};  ///< See JobDriver::SlowMerges().
   std::vector<HealthReason> refused_expiries{};
 };

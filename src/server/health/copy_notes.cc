@@ -6,8 +6,8 @@
 #include <string>
 
 #include "model/lookups.h"
-#include "server/census/copy_review.h"
-#include "server/fitness/readiness.h"
+#include "supervisor/census/copy_review.h"
+#include "supervisor/fitness/readiness.h"
 
 namespace almanac::server {
 namespace {
@@ -27,22 +27,22 @@ std::string AdviseOnJoining(const ClusterFacts& facts, const model::Node& node) 
          node.tcp_address + " and to the source, the load of both, and merge-read-rate";
 }
 
-void AddJoiningNote(const ClusterFacts& facts, const fitness::Judge& judge, const model::Node& node,
-                    std::vector<HealthReason>* out) {
+void AddJoiningNote(const ClusterFacts& facts, const supervisor::fitness::Judge& judge,
+                    const model::Node& node, std::vector<HealthReason>* out) {
   if (!judge.Joining().contains(node.id)) return;
   std::vector<ShardId> shards = judge.Joining().at(node.id).shards;
   std::ranges::sort(shards);
   const bool gets_clients = ReadinessOf(judge, node.id).gets_clients();
   out->push_back({.code = "copy-joining",
                   .text = "data node " + node.tcp_address + " is a new owner of " +
-                          NameShards(shards) +
+                          supervisor::NameShards(shards) +
                           ", and lacks the newest points, because writes have outrun the merge; " +
                           (gets_clients ? "the queries of its clients miss them"
                                         : "it gets no clients until it has caught up"),
                   .advice = AdviseOnJoining(facts, node)});
 }
 
-void AddUnloadedNote(const CensusReport& census, const model::Node& node,
+void AddUnloadedNote(const supervisor::CensusReport& census, const model::Node& node,
                      std::vector<HealthReason>* out) {
   if (!census.review || !census.review->files.contains(node.id)) return;
   std::vector<ShardId> shards;
@@ -53,7 +53,7 @@ void AddUnloadedNote(const CensusReport& census, const model::Node& node,
   if (shards.empty()) return;
   out->push_back({.code = "copy-without-files",
                   .text = "data node " + node.tcp_address + " has started without the files of " +
-                          NameShards(shards) +
+                          supervisor::NameShards(shards) +
                           "; either a DELETE or DROP has removed them, or it failed to read them",
                   .advice = "restart the node once more, which loads any files that exist; until "
                             "then, no job, comparison or backup uses these copies"});
@@ -62,10 +62,10 @@ void AddUnloadedNote(const CensusReport& census, const model::Node& node,
 }  // namespace
 
 void AddCopyNotes(const ClusterFacts& facts, std::vector<HealthReason>* out) {
-  const CensusReport& census = *facts.health.census;
+  const supervisor::CensusReport& census = *facts.health.census;
   if (!census.cluster) return;
-  const fitness::Judge judge(census);
-  for (const DataNodeReport& node : census.nodes) {
+  const supervisor::fitness::Judge judge(census);
+  for (const supervisor::DataNodeReport& node : census.nodes) {
     AddJoiningNote(facts, judge, node.node, out);
     AddUnloadedNote(census, node.node, out);
   }

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "model/events/event.h"
 #include "model/lookups.h"
-#include "server/census/census.h"
+#include "supervisor/census/census.h"
 
 namespace almanac::server {
 namespace {

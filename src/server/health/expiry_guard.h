@@ -20,14 +20,16 @@
 #include "server/health/host_clocks.h"
 #include "store/store.h"
 
-namespace almanac::server {
-
+namespace almanac::supervisor {
 class Census;
+}  // namespace almanac::supervisor
+
+namespace almanac::server {
 
 /// Borrowed. The pool must be stopped before the ExpiryGuard is destroyed.
 struct ExpiryGuardEnvironment {
   const store::Store& store;
-  const Census& census;
+  const supervisor::Census& census;
   HostClockReader& clocks;
   WorkerPool& pool;
   const Clock& clock;

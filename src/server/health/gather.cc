@@ -8,9 +8,9 @@
 #include "model/backups/restores.h"
 #include "model/events/event.h"
 #include "server/announcements/secret_marks.h"
-#include "server/census/census.h"
 #include "server/health/server_watch.h"
 #include "server/membership/cluster_members.h"
+#include "supervisor/census/census.h"
 
 namespace almanac::server {
 namespace {
@@ -53,7 +53,7 @@ void GatherSecretUse(const HealthSources& sources, const model::Cluster& cluster
     for (const model::Node& node : *nodes) {
       const SecretUse use = SecretUseOf(node.tcp_address, live);
       if (use == SecretUse::kPrevious) facts->nodes_on_previous_secret.push_back(node.http_address);
-      const DataNodeReport* report = facts->census->Find(node.id);
+      const supervisor::DataNodeReport* report = facts->census->Find(node.id);
       if (use == SecretUse::kRefused || (report != nullptr && report->is_refused)) {
         facts->refused_nodes.push_back(node.http_address);
         std::erase(facts->silent_nodes, node.http_address);

@@ -17,9 +17,12 @@
 #include "server/membership/peer/peer_api.h"
 #include "store/store.h"
 
+namespace almanac::supervisor {
+class Census;
+}  // namespace almanac::supervisor
+
 namespace almanac::server {
 
-class Census;
 class ServerWatch;
 
 /// Borrowed. Thread-safe, as all of them are.
@@ -34,15 +37,15 @@ struct HealthSources {
   const std::function<bool()>& is_directory_gone;
   /// Names the members that keep the feature level from rising; never blocks.
   std::function<std::string()> upgrade_blockers;
-  const Census& census;
+  const supervisor::Census& census;
   ServerWatch& servers;
   std::function<Announcement()> own_announcement;
   std::uint64_t capacity_percent = 100;
   std::function<Duration()> querier_silence = nullptr;  ///< As in ClusterFacts.
   std::function<UnsafeQueriers()> unsafe_queriers = nullptr;
   bool verifies = false;  ///< As in ClusterFacts.
-  std::function<RunningDeletes()> deletes = nullptr;
-  std::function<std::vector<DelayedDeletion>()> delayed_deletions = nullptr;
+  std::function<supervisor::RunningDeletes()> deletes = nullptr;
+  std::function<std::vector<supervisor::DelayedDeletion>()> delayed_deletions = nullptr;
   std::function<std::map<NodeId, std::uint64_t>()> slow_merges = nullptr;
   std::function<std::vector<HealthReason>()> refused_expiries = nullptr;
 };

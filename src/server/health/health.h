@@ -17,9 +17,11 @@
 #include "consensus/types.h"
 #include "server/membership/member.h"
 
-namespace almanac::server {
-
+namespace almanac::supervisor {
 struct CensusReport;
+}  // namespace almanac::supervisor
+
+namespace almanac::server {
 
 enum class Verdict {
   kOk,
@@ -72,7 +74,7 @@ struct HealthFacts {
   std::vector<std::string> nodes_on_previous_secret;
   std::vector<std::string> refused_nodes;
   std::string upgrade_blockers;  ///< The members that keep the feature level from rising.
-  std::shared_ptr<const CensusReport> census;  ///< May be null.
+  std::shared_ptr<const supervisor::CensusReport> census;  ///< May be null.
   std::vector<IdleRestore> idle_restores;
   /// Set if this server's clock makes it refuse the data nodes, and another server can serve them.
   std::optional<Duration> clock_lead{};

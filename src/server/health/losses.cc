@@ -18,11 +18,12 @@ DangerousCommand ServerRemoval(const std::string& http_address, const std::strin
               " and its copy of the metadata; it can return only as a new member"};
 }
 
-DangerousCommand DataNodeRemoval(const CensusReport& census, const DataNodeReport& node) {
-  const ShardTally& tally = *census.shards;
-  const auto stranded =
-      static_cast<std::size_t>(std::ranges::count_if(tally.faults, [&](const ShardFault& fault) {
-        return fault.standing.health == ShardHealth::kUnavailable &&
+DangerousCommand DataNodeRemoval(const supervisor::CensusReport& census,
+                                 const supervisor::DataNodeReport& node) {
+  const supervisor::ShardTally& tally = *census.shards;
+  const auto stranded = static_cast<std::size_t>(
+      std::ranges::count_if(tally.faults, [&](const supervisor::ShardFault& fault) {
+        return fault.standing.health == supervisor::ShardHealth::kUnavailable &&
                std::ranges::count(fault.standing.down, node.node.id) > 0;
       }));
   // The list of faults is bounded, and holds the ownerless and unavailable shards first.
@@ -38,13 +39,13 @@ DangerousCommand DataNodeRemoval(const CensusReport& census, const DataNodeRepor
   return {"influxd-ctl remove-data -force " + ShellWord(node.node.tcp_address), std::move(loss)};
 }
 
-void AddStrayCommands(const DataNodeReport& node, HealthReason* reason) {
+void AddStrayCommands(const supervisor::DataNodeReport& node, HealthReason* reason) {
   const std::string& address = node.node.tcp_address;
   reason->nodes = {node.node.id};
-  if (std::string merge = StrayMergeCommand(address, node.unowned); !merge.empty()) {
+  if (std::string merge = supervisor::StrayMergeCommand(address, node.unowned); !merge.empty()) {
     reason->commands.push_back(std::move(merge));
   }
-  if (std::string erase = StrayDeleteCommand(address, node.unowned); !erase.empty()) {
+  if (std::string erase = supervisor::StrayDeleteCommand(address, node.unowned); !erase.empty()) {
     reason->dangerous.push_back({std::move(erase), "deletes these copies from " + address +
                                                        ", with any points that only they hold"});
   }

@@ -8,8 +8,8 @@
 
 #include <string>
 
-#include "server/census/census_report.h"
 #include "server/health/health.h"
+#include "supervisor/census/census_report.h"
 
 namespace almanac::server {
 
@@ -19,10 +19,10 @@ namespace almanac::server {
                                              const std::string& through = "");
 
 /// Returns the command `remove-data -force` for a node that is down.
-[[nodiscard]] DangerousCommand DataNodeRemoval(const CensusReport& census,
-                                               const DataNodeReport& node);
+[[nodiscard]] DangerousCommand DataNodeRemoval(const supervisor::CensusReport& census,
+                                               const supervisor::DataNodeReport& node);
 
 /// Adds the merge of the node's stray copies and, as dangerous, the deletion of the other strays.
-void AddStrayCommands(const DataNodeReport& node, HealthReason* reason);
+void AddStrayCommands(const supervisor::DataNodeReport& node, HealthReason* reason);
 
 }  // namespace almanac::server

@@ -15,17 +15,17 @@
 #include "base/text/quantities.h"
 #include "model/conditions/disks.h"
 #include "model/conditions/observations.h"
-#include "server/census/catch_up_watch.h"
-#include "server/census/copy_review.h"
-#include "server/census/shard_notes.h"
-#include "server/fitness/readiness.h"
 #include "server/health/capacity_reason.h"
 #include "server/health/losses.h"
+#include "supervisor/census/catch_up_watch.h"
+#include "supervisor/census/copy_review.h"
+#include "supervisor/census/shard_notes.h"
+#include "supervisor/fitness/readiness.h"
 
 namespace almanac::server {
 namespace {
 
-using enum fitness::Condition;
+using enum supervisor::fitness::Condition;
 
 /// How long a listing or statistics count as proof that a node works: three census periods.
 constexpr std::chrono::seconds kProofLife{90};
@@ -44,13 +44,13 @@ class NodeReasonList {
   std::vector<HealthReason> reasons_;
 };
 
-std::string DataNodeName(const DataNodeReport& node) {
+std::string DataNodeName(const supervisor::DataNodeReport& node) {
   return "data node " + node.node.tcp_address;
 }
 
 /// Returns "yet" if the node has never responded, "for N s" if its last response is too old, and
 /// otherwise an empty text. An upload counts as a response, because it blocks the node.
-std::string StalenessText(const DataNodeReport& node, std::optional<Instant> proved_at,
+std::string StalenessText(const supervisor::DataNodeReport& node, std::optional<Instant> proved_at,
                           Instant now) {
   const Instant newest =
       std::max(proved_at.value_or(Instant::min()), node.uploaded_at.value_or(Instant::min()));
@@ -59,7 +59,8 @@ std::string StalenessText(const DataNodeReport& node, std::optional<Instant> pro
   return "for " + std::to_string((now - newest) / std::chrono::seconds(1)) + " s";
 }
 
-HealthReason HungNodeReason(const CensusReport& census, const DataNodeReport& node) {
+HealthReason HungNodeReason(const supervisor::CensusReport& census,
+                            const supervisor::DataNodeReport& node) {
   const auto stranded = census.shards->stranded.find(node.node.id);
   const bool hides_points = stranded != census.shards->stranded.end();
   std::string text = DataNodeName(node) + " responds to pings, but its storage hangs";
@@ -76,18 +77,21 @@ HealthReason HungNodeReason(const CensusReport& census, const DataNodeReport& no
 
 /// Returns false if `heal` has nothing to copy from other nodes in place of this down node's
 /// replicas: they were replaced already, or each of its shards has points and no readable replica.
-bool CanHealReplace(const CensusReport& census, const DataNodeReport& node) {
+bool CanHealReplace(const supervisor::CensusReport& census,
+                    const supervisor::DataNodeReport& node) {
   if (node.shard_count == 0) return false;
-  const auto stranded = std::ranges::count_if(census.shards->faults, [&](const ShardFault& fault) {
-    return fault.standing.health == ShardHealth::kUnavailable &&
-           std::ranges::count(fault.standing.down, node.node.id) > 0 &&
-           HasHadPoints(*census.cluster, fault.shard);
-  });
+  const auto stranded =
+      std::ranges::count_if(census.shards->faults, [&](const supervisor::ShardFault& fault) {
+        return fault.standing.health == supervisor::ShardHealth::kUnavailable &&
+               std::ranges::count(fault.standing.down, node.node.id) > 0 &&
+               supervisor::HasHadPoints(*census.cluster, fault.shard);
+      });
   return std::cmp_less(stranded, node.shard_count);
 }
 
-HealthReason DownNodeReason(const CensusReport& census, const DataNodeReport& node,
-                            fitness::Conditions is) {
+HealthReason DownNodeReason(const supervisor::CensusReport& census,
+                            const supervisor::DataNodeReport& node,
+                            supervisor::fitness::Conditions is) {
   HealthReason reason{.code = "data-node-down",
                       .text = DataNodeName(node) + " is down: " + node.problem,
                       .advice = node.gateway_start
@@ -104,13 +108,13 @@ HealthReason DownNodeReason(const CensusReport& census, const DataNodeReport& no
   }
   // Once a heal has replaced all its replicas, the removal is the operator's next step.
   reason.dangerous.back().is_premature =
-      node.shard_count > 0 && !IsFit(is, fitness::Purpose::kGiveUp);
+      node.shard_count > 0 && !IsFit(is, supervisor::fitness::Purpose::kGiveUp);
   return reason;
 }
 
-void AddListing(const ClusterFacts& facts, const DataNodeReport& node, fitness::Conditions is,
-                bool is_leader, NodeReasonList* out) {
-  const CensusReport& census = *facts.health.census;
+void AddListing(const ClusterFacts& facts, const supervisor::DataNodeReport& node,
+                supervisor::fitness::Conditions is, bool is_leader, NodeReasonList* out) {
+  const supervisor::CensusReport& census = *facts.health.census;
   const NodeId id = node.node.id;
   if (is.Has(kUnresolved)) {
     return out->Add(id, {.code = "data-node-unresolved",
@@ -138,7 +142,8 @@ void AddListing(const ClusterFacts& facts, const DataNodeReport& node, fitness::
                 .advice = "wait a few seconds; if this persists, check its load and its TCP port"});
 }
 
-void AddReturn(const DataNodeReport& node, fitness::Conditions is, NodeReasonList* out) {
+void AddReturn(const supervisor::DataNodeReport& node, supervisor::fitness::Conditions is,
+               NodeReasonList* out) {
   if (is.Has(kDetached)) {
     out->Add(node.node.id,
              {.code = "data-node-detached",
@@ -168,19 +173,20 @@ void AddReturn(const DataNodeReport& node, fitness::Conditions is, NodeReasonLis
 }
 
 /// Reports a node that has lost its write-ahead logs, until its copies are compared or repaired.
-void AddLostLog(const fitness::Judge& judge, const DataNodeReport& node, NodeReasonList* out) {
+void AddLostLog(const supervisor::fitness::Judge& judge, const supervisor::DataNodeReport& node,
+                NodeReasonList* out) {
   const model::Cluster& cluster = judge.cluster();
   const NodeId id = node.node.id;
   const model::NodeDisk* disk = model::DisksOf(cluster).Find(id);
   if (disk == nullptr || disk->log_lost_at == 0) return;
   std::size_t count = 0;
-  ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
+  supervisor::ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
     if (shard.id > disk->log_lost_shard || !shard.owners.Contains(id)) return;
     // A finding has a reason of its own.
     const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard.id);
-    if (!HasLostLogSince(cluster, id, shard.id, verdict)) return;
-    const fitness::JudgedShard judged = judge.OfShard(shard);
-    const fitness::JudgedCopy* copy = judged.Find(id);
+    if (!supervisor::HasLostLogSince(cluster, id, shard.id, verdict)) return;
+    const supervisor::fitness::JudgedShard judged = judge.OfShard(shard);
+    const supervisor::fitness::JudgedCopy* copy = judged.Find(id);
     if (copy != nullptr && copy->conditions.Has(kLogLost)) ++count;
   });
   if (count == 0) return;
@@ -194,7 +200,8 @@ void AddLostLog(const fitness::Judge& judge, const DataNodeReport& node, NodeRea
 
 /// Reports a node that stores writes again, until the copies for which it failed are compared or
 /// repaired.
-void AddMissedWrites(const fitness::Judge& judge, const DataNodeReport& node, NodeReasonList* out) {
+void AddMissedWrites(const supervisor::fitness::Judge& judge,
+                     const supervisor::DataNodeReport& node, NodeReasonList* out) {
   if (node.is_hung || node.write_fault() != nullptr || !judge.census().review) return;
   std::vector<ShardId> shards;
   for (const model::CopyState& state : judge.census().review->doubted) {
@@ -204,8 +211,8 @@ void AddMissedWrites(const fitness::Judge& judge, const DataNodeReport& node, No
     const model::ShardVerdict* verdict =
         model::ObservationsOf(judge.cluster()).verdicts.Find(shard);
     if (verdict != nullptr && !verdict->is_clean()) continue;
-    const fitness::JudgedShard judged = judge.OfShard(shard);
-    const fitness::JudgedCopy* copy = judged.Find(node.node.id);
+    const supervisor::fitness::JudgedShard judged = judge.OfShard(shard);
+    const supervisor::fitness::JudgedCopy* copy = judged.Find(node.node.id);
     if (judged.is_written && copy != nullptr && copy->conditions.Has(kWritesMissed) &&
         !copy->conditions.HasAny({kMissing, kPointsLost})) {
       shards.push_back(shard);
@@ -216,14 +223,14 @@ void AddMissedWrites(const fitness::Judge& judge, const DataNodeReport& node, No
   out->Add(node.node.id,
            {.code = "data-node-writes-missed",
             .text = DataNodeName(node) + " has missed or lost writes, and may lack points of " +
-                    NameShards(shards),
+                    supervisor::NameShards(shards),
             .advice = "wait until verification has compared the replicas, or merge them now; first "
                       "repeat any DELETE that has failed, or its points come back",
             .commands = {"influxd-ctl heal"}});
 }
 
 /// Formats the failures per second, as in "0.03", "2.5" or "120".
-std::string FailureRateText(const WriteFault& fault) {
+std::string FailureRateText(const supervisor::WriteFault& fault) {
   const double rate =
       static_cast<double>(fault.failures) / std::chrono::duration<double>(fault.span).count();
   const int decimals = rate < 1 ? 2 : rate < 10 ? 1 : 0;
@@ -234,29 +241,29 @@ std::string FailureRateText(const WriteFault& fault) {
 }
 
 /// Returns the cause of the failure in words, and the advice for it.
-std::pair<std::string_view, std::string_view> ExplainWriteFailure(WriteFailure cause) {
+std::pair<std::string_view, std::string_view> ExplainWriteFailure(supervisor::WriteFailure cause) {
   constexpr std::string_view kCheckDisk =
       "check its log, and the free space and the permissions of its disk; after a full disk, free "
       "space, restart it, and run influxd-ctl heal";
   switch (cause) {
-    case WriteFailure::kLog:
+    case supervisor::WriteFailure::kLog:
       return {"it cannot write its write-ahead log",
               "free space on its disk, or repair the disk; then restart it, because a log that has "
               "failed once stays broken; then restore the points that it has missed with "
               "influxd-ctl heal"};
-    case WriteFailure::kCache:
+    case supervisor::WriteFailure::kCache:
       return {"a shard's cache is full",
               "check its disk and its log for failed flushes; otherwise raise its "
               "cache-max-memory-size, or write more slowly"};
-    case WriteFailure::kShard:
+    case supervisor::WriteFailure::kShard:
       return {"a shard stores none of its writes", kCheckDisk};
-    case WriteFailure::kNoShard:
+    case supervisor::WriteFailure::kNoShard:
       return {"it cannot create or open the shard", kCheckDisk};
-    case WriteFailure::kTimeout:
+    case supervisor::WriteFailure::kTimeout:
       return {"they time out",
               "check the load and the disks of this node and the other owners; restart one on "
               "which a DELETE hangs"};
-    case WriteFailure::kNoHandoff:
+    case supervisor::WriteFailure::kNoHandoff:
       return {"another owner does not take them, and hinted handoff is disabled",
               "check the network between the data nodes; then restore the missing points with "
               "influxd-ctl heal"};
@@ -264,13 +271,14 @@ std::pair<std::string_view, std::string_view> ExplainWriteFailure(WriteFailure c
   return {};
 }
 
-void AddWrites(const CensusReport& census, const DataNodeReport& node, NodeReasonList* out) {
+void AddWrites(const supervisor::CensusReport& census, const supervisor::DataNodeReport& node,
+               NodeReasonList* out) {
   if (node.write_fault() == nullptr) return;
-  const WriteFault& fault = *node.write_fault();
+  const supervisor::WriteFault& fault = *node.write_fault();
   const bool is_another_at_fault =
-      fault.cause >= WriteFailure::kTimeout &&
-      std::ranges::any_of(census.nodes, [&](const DataNodeReport& other) {
-        return other.state == DataNodeState::kDown || other.is_hung ||
+      fault.cause >= supervisor::WriteFailure::kTimeout &&
+      std::ranges::any_of(census.nodes, [&](const supervisor::DataNodeReport& other) {
+        return other.state == supervisor::DataNodeState::kDown || other.is_hung ||
                other.presence.returned_at > node.activity->asked_at - fault.span;
       });
   if (is_another_at_fault) return;
@@ -284,13 +292,14 @@ void AddWrites(const CensusReport& census, const DataNodeReport& node, NodeReaso
 }
 
 /// Skips targets that are down, because `data-node-down` already covers them.
-void AddStalledHandoff(const CensusReport& census, const DataNodeReport& sender,
-                       NodeReasonList* out) {
+void AddStalledHandoff(const supervisor::CensusReport& census,
+                       const supervisor::DataNodeReport& sender, NodeReasonList* out) {
   if (!sender.activity) return;
   for (const auto& [id, shards] : sender.activity->stalled) {
-    const DataNodeReport* target = census.Find(id);
-    if (target == nullptr || target->state == DataNodeState::kDown) continue;
-    if (target->is_in_maintenance && IsHeldForCatchUp(*target, census.taken_at)) continue;
+    const supervisor::DataNodeReport* target = census.Find(id);
+    if (target == nullptr || target->state == supervisor::DataNodeState::kDown) continue;
+    if (target->is_in_maintenance && supervisor::IsHeldForCatchUp(*target, census.taken_at))
+      continue;
     out->Add(id,
              {.code = "handoff-stalled",
               .text = DataNodeName(sender) + " has not delivered its queued points of " +
@@ -303,10 +312,10 @@ void AddStalledHandoff(const CensusReport& census, const DataNodeReport& sender,
   }
 }
 
-void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList* out) {
+void AddUnreadStatistics(const supervisor::DataNodeReport& node, Instant now, NodeReasonList* out) {
   // A busy node cannot send statistics either. If that lasts, `data-node-hung` reports it.
   // A detached node fails every request for them, and has a reason of its own.
-  if (node.state == DataNodeState::kBusy || node.is_detached) return;
+  if (node.state == supervisor::DataNodeState::kBusy || node.is_detached) return;
   // The HTTP port closes first when a node stops, and opens last.
   if (node.is_in_maintenance && !node.hides_statistics) return;
   if (!node.activity_problem.empty()) {
@@ -314,7 +323,7 @@ void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList
         "open the node's HTTP port to the meta servers, and check enabled, max-connection-limit "
         "and the certificate under [http]; restart the node if the port is open and hangs";
     if (node.hides_statistics) advice = "correct the setting or certificate that causes this error";
-    if (node.has_too_many_statistics) advice = kFewerShardsAdvice;
+    if (node.has_too_many_statistics) advice = supervisor::kFewerShardsAdvice;
     return out->Add(node.node.id,
                     {.code = "handoff-unknown",
                      .text = node.activity_problem,
@@ -331,7 +340,7 @@ void AddUnreadStatistics(const DataNodeReport& node, Instant now, NodeReasonList
                       "port"});
 }
 
-void AddDroppedHandoff(const fitness::Judge& judge, std::vector<HealthReason>* out) {
+void AddDroppedHandoff(const supervisor::fitness::Judge& judge, std::vector<HealthReason>* out) {
   if (!judge.census().review) return;
   std::set<ShardId> dropped;
   for (const model::CopyState& state : judge.census().review->doubted) {
@@ -342,7 +351,7 @@ void AddDroppedHandoff(const fitness::Judge& judge, std::vector<HealthReason>* o
   const std::vector<ShardId> shards(dropped.begin(), dropped.end());
   out->push_back({.code = "handoff-dropped",
                   .text = "a full or overloaded handoff queue has dropped writes to " +
-                          NameShards(shards) + ", so a replica may lack points",
+                          supervisor::NameShards(shards) + ", so a replica may lack points",
                   .advice = "once every owner takes writes again, merge the replicas; this also "
                             "brings back points whose deletion one replica missed"});
   for (std::size_t i = 0; i < std::min(shards.size(), kNodeReasonsMax); ++i) {
@@ -354,13 +363,13 @@ void AddDroppedHandoff(const fitness::Judge& judge, std::vector<HealthReason>* o
 }  // namespace
 
 std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
-  const CensusReport& census = *facts.health.census;
+  const supervisor::CensusReport& census = *facts.health.census;
   const std::optional<consensus::MemberStatus>& raft = facts.health.raft;
   const bool is_leader = raft && raft->leadership.role == consensus::Role::kLeader;
-  const fitness::Judge judge(census);
+  const supervisor::fitness::Judge judge(census);
   NodeReasonList list;
-  for (const DataNodeReport& node : census.nodes) {
-    const fitness::Conditions is = judge.OfNode(node.node.id);
+  for (const supervisor::DataNodeReport& node : census.nodes) {
+    const supervisor::fitness::Conditions is = judge.OfNode(node.node.id);
     AddListing(facts, node, is, is_leader, &list);
     AddReturn(node, is, &list);
     if (is.Has(kDamaged) && !is.Has(kDown) && ReadinessOf(judge, node.node.id).gets_clients()) {

@@ -25,14 +25,18 @@ class NodeReasonsTest : public ::testing::Test {
     facts_.health.leader_http = "meta";
     facts_.health.raft.emplace().leadership = {consensus::Role::kLeader, Term(1), RaftId(1), true};
     node_.node = {NodeId(1), "a:8086", "a:8088", {}};
-    node_.listing =
-        std::make_shared<const ShardListing>(ShardListing{{}, 0, facts_.instant, facts_.cluster});
-    node_.activity = std::make_shared<const NodeActivity>(NodeActivity{facts_.instant});
+    node_.listing = std::make_shared<const supervisor::ShardListing>(
+        supervisor::ShardListing{{}, 0, facts_.instant, facts_.cluster});
+    node_.activity =
+        std::make_shared<const supervisor::NodeActivity>(supervisor::NodeActivity{facts_.instant});
   }
 
   ClusterStatus Assessed() {
-    facts_.health.census = std::make_shared<const CensusReport>(CensusReport{
-        facts_.cluster, {node_}, std::make_shared<const ShardTally>(tally_), facts_.instant});
+    facts_.health.census = std::make_shared<const supervisor::CensusReport>(
+        supervisor::CensusReport{facts_.cluster,
+                                 {node_},
+                                 std::make_shared<const supervisor::ShardTally>(tally_),
+                                 facts_.instant});
     return AssessCluster(facts_);
   }
   Codes CodesNow() {
@@ -42,8 +46,8 @@ class NodeReasonsTest : public ::testing::Test {
   }
 
   ClusterFacts facts_;
-  DataNodeReport node_;
-  ShardTally tally_;
+  supervisor::DataNodeReport node_;
+  supervisor::ShardTally tally_;
 };
 
 TEST_F(NodeReasonsTest, ADetachedNodeGetsNoAdviceOnItsStatistics) {
@@ -78,7 +82,7 @@ TEST_F(NodeReasonsTest, OldOrMissingProofIsAReasonUnlessOurUploadBlocksTheNode) 
 }
 
 TEST_F(NodeReasonsTest, AHungNodeIsCriticalIfNoOtherReplicaRespondsAndLeavesHealthAlone) {
-  node_.state = DataNodeState::kBusy;
+  node_.state = supervisor::DataNodeState::kBusy;
   node_.is_hung = true;
   node_.activity_problem = "timed out";
   EXPECT_EQ(CodesNow(), Codes{"data-node-hung"});
@@ -89,14 +93,15 @@ TEST_F(NodeReasonsTest, AHungNodeIsCriticalIfNoOtherReplicaRespondsAndLeavesHeal
 }
 
 TEST_F(NodeReasonsTest, FailingWritesNameTheNodeAndTheRate) {
-  node_.activity = std::make_shared<const NodeActivity>(NodeActivity{
-      .asked_at = facts_.instant, .write_fault = WriteFault{WriteFailure::kLog, 25, 10s}});
+  node_.activity = std::make_shared<const supervisor::NodeActivity>(supervisor::NodeActivity{
+      .asked_at = facts_.instant,
+      .write_fault = supervisor::WriteFault{supervisor::WriteFailure::kLog, 25, 10s}});
   EXPECT_THAT(Assessed().reasons.at(0).text,
               ::testing::StartsWith("data node a:8088 fails 2.5 writes per second"));
 }
 
 TEST_F(NodeReasonsTest, TheRemovalOfADownNodeIsPrematureWhileItMayBeRebooting) {
-  node_.state = DataNodeState::kDown;
+  node_.state = supervisor::DataNodeState::kDown;
   node_.shard_count = 1;
   node_.down_since = facts_.instant - 10min + 1s;
   EXPECT_TRUE(Assessed().reasons.at(0).dangerous.at(0).is_premature);
@@ -105,7 +110,7 @@ TEST_F(NodeReasonsTest, TheRemovalOfADownNodeIsPrematureWhileItMayBeRebooting) {
 }
 
 TEST_F(NodeReasonsTest, AfterAHealTheNextStepIsTheRemoval) {
-  node_.state = DataNodeState::kDown;
+  node_.state = supervisor::DataNodeState::kDown;
   node_.down_since = facts_.instant;
   node_.shard_count = 1;
   EXPECT_THAT(Assessed().reasons.at(0).commands, ::testing::ElementsAre("influxd-ctl heal a:8088"));
@@ -117,14 +122,14 @@ TEST_F(NodeReasonsTest, AfterAHealTheNextStepIsTheRemoval) {
 }
 
 TEST_F(NodeReasonsTest, TheAdviceForADownNodeNamesAGatewayOnlyIfItHadOne) {
-  node_.state = DataNodeState::kDown;
+  node_.state = supervisor::DataNodeState::kDown;
   EXPECT_THAT(Assessed().reasons.at(0).advice, ::testing::StartsWith("start or restart it; only"));
   node_.gateway_start = 1;
   EXPECT_THAT(Assessed().reasons.at(0).advice, ::testing::HasSubstr("its host and its gateway"));
 }
 
 TEST_F(NodeReasonsTest, WhileDnsFailsNoAdviceGivesUpANodeOrAServer) {
-  node_.state = DataNodeState::kDown;
+  node_.state = supervisor::DataNodeState::kDown;
   node_.is_unresolved = true;
   facts_.health.raft.reset();
   EXPECT_EQ(CodesNow(), (Codes{"no-leader", "data-node-unresolved"}));

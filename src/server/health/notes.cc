@@ -20,9 +20,9 @@
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "model/placement/homes.h"
-#include "server/census/census_report.h"
 #include "server/health/copy_notes.h"
-#include "server/placement/plan_notes.h"
+#include "supervisor/census/census_report.h"
+#include "supervisor/placement/plan_notes.h"
 
 namespace almanac::server {
 namespace {
@@ -47,8 +47,9 @@ void AddMaintenance(const ClusterFacts& facts, const std::vector<ServerStatus>& 
   const std::vector<model::Node>& meta_nodes = facts.cluster->public_state().meta_nodes->nodes;
   for (const model::MaintenanceMark& mark : model::MaintenanceOf(*facts.cluster).marks) {
     if (mark.until <= facts.now.unix_nanos) continue;
-    if (const DataNodeReport* node = facts.health.census->Find(mark.node)) {
-      add("data node", node->node.tcp_address, node->state != DataNodeState::kDown, mark.until);
+    if (const supervisor::DataNodeReport* node = facts.health.census->Find(mark.node)) {
+      add("data node", node->node.tcp_address, node->state != supervisor::DataNodeState::kDown,
+          mark.until);
     }
     const auto meta = std::ranges::find(meta_nodes, mark.node, &model::Node::id);
     for (const ServerStatus& server : servers) {
@@ -74,7 +75,8 @@ void AddRestoredShards(const ClusterFacts& facts, std::vector<HealthReason>* out
     if (shards.empty()) continue;
     const std::string id = std::to_string(job->id.value());
     out->push_back({.code = "shards-restored",
-                    .text = "the owners of " + NameShards(shards) + " were emptied, and job " + id +
+                    .text = "the owners of " + supervisor::NameShards(shards) +
+                            " were emptied, and job " + id +
                             " has restored them from a former owner; only writes since that node "
                             "was disowned may be lost",
                     .advice = "if you can, repeat the writes from the time of the job",
@@ -90,12 +92,12 @@ void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out
   const std::set<std::string> split(names.begin(), names.end());
   HealthReason& note = out->emplace_back(HealthReason{
       .code = "databases-split",
-      .text = "the shards of " + placement::NameDatabases(split) +
+      .text = "the shards of " + supervisor::placement::NameDatabases(split) +
               " have different owners, so queries can return nothing at random; gateways prevent "
               "that, but Flux and Prometheus reads need the rule together",
       .advice = "keep each database together, if it fits on one data node"});
   if (facts.health.census->HasAllGateways()) {
-    note.text = "the shards of " + placement::NameDatabases(split) +
+    note.text = "the shards of " + supervisor::placement::NameDatabases(split) +
                 " have different owners, so SLIMIT and SOFFSET can return wrong series, rows with "
                 "equal times can change their order, and Flux and Prometheus reads can fail or be "
                 "silently wrong";
@@ -104,7 +106,7 @@ void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out
     note.advice += "; otherwise see docs/gateway_setup.md";
   }
   model::JobId job;
-  for (const auto& [database, id] : placement::JobsChangingOwners(*facts.cluster)) {
+  for (const auto& [database, id] : supervisor::placement::JobsChangingOwners(*facts.cluster)) {
     if (split.contains(database)) job = std::max(job, id);
   }
   if (job != model::JobId()) {
@@ -115,7 +117,7 @@ void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out
   }
   const auto lacks_replicas = [&](const std::string& name) {
     const model::Database* database = model::FindDatabase(*facts.cluster, name);
-    return database != nullptr && placement::LacksReplicas(*facts.cluster, *database);
+    return database != nullptr && supervisor::placement::LacksReplicas(*facts.cluster, *database);
   };
   if (std::ranges::any_of(split, lacks_replicas)) {
     note.advice = "restore the missing replicas first, as advised for the shards that lack them";
@@ -139,9 +141,9 @@ void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out
 
 constexpr std::size_t kNamesInNoteMax = 3;
 
-void AddSilentGateways(const CensusReport& census, std::vector<HealthReason>* out) {
+void AddSilentGateways(const supervisor::CensusReport& census, std::vector<HealthReason>* out) {
   std::vector<std::string> nodes;
-  for (const DataNodeReport& node : census.nodes) {
+  for (const supervisor::DataNodeReport& node : census.nodes) {
     if (node.is_gateway_silent) nodes.push_back(node.node.tcp_address);
   }
   if (nodes.empty()) return;
@@ -169,7 +171,8 @@ void AddSingleReplicas(const model::Cluster& cluster, std::vector<HealthReason>*
   std::vector<std::string> names;
   std::vector<std::string> statements;
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
-    if (database.name == kMonitorDatabaseName || model::IsBarrierDatabase(database.name)) return;
+    if (database.name == datanode::kMonitorDatabaseName || model::IsBarrierDatabase(database.name))
+      return;
     database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
       if ((policy.replica_n > 1) == (nodes > 1)) return;
       names.push_back(database.name + "." + policy.name);
@@ -225,17 +228,17 @@ void AddUploads(const model::Cluster& cluster, std::vector<HealthReason>* out) {
   }
   if (databases.empty()) return;
   out->push_back({.code = "show-waits",
-                  .text = "SHOW statements on " + placement::NameDatabases(databases) +
+                  .text = "SHOW statements on " + supervisor::placement::NameDatabases(databases) +
                           " wait while a data node receives a shard",
                   .advice = "give them a time condition that leaves out the shard, such as WHERE "
                             "time > now() - 1h"});
 }
 
 void AddDelayedDeletions(const ClusterFacts& facts, std::vector<HealthReason>* out) {
-  for (const DataNodeReport& node : facts.health.census->nodes) {
+  for (const supervisor::DataNodeReport& node : facts.health.census->nodes) {
     std::size_t count = 0;
     WallTime until;
-    for (const DelayedDeletion& each : facts.delayed_deletions) {
+    for (const supervisor::DelayedDeletion& each : facts.delayed_deletions) {
       if (each.node != node.node.id) continue;
       ++count;
       until.unix_nanos = std::max(until.unix_nanos, each.until.unix_nanos);
@@ -250,9 +253,9 @@ void AddDelayedDeletions(const ClusterFacts& facts, std::vector<HealthReason>* o
   }
 }
 
-std::string AdviceOnLongDelete(const CensusReport& census) {
+std::string AdviceOnLongDelete(const supervisor::CensusReport& census) {
   std::vector<std::string> hung;
-  for (const DataNodeReport& node : census.nodes) {
+  for (const supervisor::DataNodeReport& node : census.nodes) {
     if (node.is_hung) hung.push_back(node.node.tcp_address);
   }
   if (!hung.empty()) {
@@ -266,10 +269,10 @@ std::string AdviceOnLongDelete(const CensusReport& census) {
 
 /// One note for the oldest delete of each database, because the later ones wait for it.
 void AddLongDeletes(const ClusterFacts& facts, std::vector<HealthReason>* out) {
-  const CensusReport& census = *facts.health.census;
+  const supervisor::CensusReport& census = *facts.health.census;
   std::map<std::string, std::pair<Duration, std::string>> oldest;
   for (const auto& [id, deletes] : facts.deletes) {
-    const DataNodeReport* node = census.Find(id);
+    const supervisor::DataNodeReport* node = census.Find(id);
     for (const datanode::RunningDelete& each : deletes) {
       if (node == nullptr || each.age < kLongDeleteAge) continue;
       if (oldest.size() == kNotedDeletesMax && !oldest.contains(each.database)) continue;
@@ -281,7 +284,8 @@ void AddLongDeletes(const ClusterFacts& facts, std::vector<HealthReason>* out) {
     std::string text = "a DELETE or DROP that data node " + found.second +
                        " received has been running for " + FormatGoDuration(found.first);
     if (!database.empty()) {
-      text += "; until it ends, the replicas of " + placement::NameDatabases({database}) +
+      text += "; until it ends, the replicas of " +
+              supervisor::placement::NameDatabases({database}) +
               " may differ, and are neither verified nor healed";
     }
     out->push_back(

@@ -17,12 +17,12 @@ namespace {
 
 constexpr std::size_t kOutageNamesMax = 5;
 
-using DownNodes = std::vector<const DataNodeReport*>;
+using DownNodes = std::vector<const supervisor::DataNodeReport*>;
 
-std::set<std::string> FindDownHosts(const DownNodes& down, const CensusReport& census,
+std::set<std::string> FindDownHosts(const DownNodes& down, const supervisor::CensusReport& census,
                                     const std::vector<ServerStatus>& servers) {
   std::set<std::string> hosts;
-  for (const DataNodeReport* node : down) {
+  for (const supervisor::DataNodeReport* node : down) {
     const std::string host = HostPartOf(node->node.tcp_address);
     const auto is_there = [&](const ServerStatus& at) {
       return HostPartOf(at.http_address) == host;
@@ -36,9 +36,9 @@ std::set<std::string> FindDownHosts(const DownNodes& down, const CensusReport& c
 }
 
 /// The shortest silence. It may have begun before this server started.
-std::string SilenceText(const DownNodes& down, const CensusReport& census) {
+std::string SilenceText(const DownNodes& down, const supervisor::CensusReport& census) {
   Duration shortest = Duration::max();
-  for (const DataNodeReport* node : down) {
+  for (const supervisor::DataNodeReport* node : down) {
     const std::int64_t now = census.taken_at_wall.unix_nanos;
     const Duration unheard(now - node->last_contact.value_or(census.taken_at_wall).unix_nanos);
     const Duration seen_down = census.taken_at - node->down_since.value_or(census.taken_at);
@@ -50,9 +50,9 @@ std::string SilenceText(const DownNodes& down, const CensusReport& census) {
 }
 
 std::string OutageText(const DownNodes& down, const std::set<std::string>& hosts,
-                       const CensusReport& census) {
+                       const supervisor::CensusReport& census) {
   std::vector<std::string> others;
-  for (const DataNodeReport* node : down) {
+  for (const supervisor::DataNodeReport* node : down) {
     const std::string& address = node->node.tcp_address;
     if (!hosts.contains(HostPartOf(address))) others.push_back(address);
   }
@@ -63,9 +63,9 @@ std::string OutageText(const DownNodes& down, const std::set<std::string>& hosts
          " not responded for " + SilenceText(down, census);
 }
 
-const char* ImpactOnClients(const CensusReport& census, bool may_nodes_wait) {
-  const auto is_down = [](const DataNodeReport& node) {
-    return node.state == DataNodeState::kDown;
+const char* ImpactOnClients(const supervisor::CensusReport& census, bool may_nodes_wait) {
+  const auto is_down = [](const supervisor::DataNodeReport& node) {
+    return node.state == supervisor::DataNodeState::kDown;
   };
   if (std::ranges::all_of(census.nodes, is_down)) return "no data node is left to serve clients";
   if (census.shards->fewest_replicas == 0U) {
@@ -86,28 +86,28 @@ bool IsWaitOfNodes(const Cause& cause) { return cause.fault.code == kWaitingNode
 
 std::string HostPartOf(const std::string& address) { return address.substr(0, address.rfind(':')); }
 
-bool DoesHostRespond(const std::string& address, const CensusReport& census,
+bool DoesHostRespond(const std::string& address, const supervisor::CensusReport& census,
                      const std::vector<ServerStatus>& servers) {
   const std::string host = HostPartOf(address);
   const auto is_server_there = [&](const ServerStatus& server) {
     return server.is_up && HostPartOf(server.http_address) == host;
   };
-  const auto is_node_there = [&](const DataNodeReport& node) {
-    return (node.state != DataNodeState::kDown || node.is_refused) &&
+  const auto is_node_there = [&](const supervisor::DataNodeReport& node) {
+    return (node.state != supervisor::DataNodeState::kDown || node.is_refused) &&
            HostPartOf(node.node.tcp_address) == host;
   };
   return std::ranges::any_of(servers, is_server_there) ||
          std::ranges::any_of(census.nodes, is_node_there);
 }
 
-std::vector<Cause> ExplainOutage(std::vector<Cause> causes, const CensusReport& census,
+std::vector<Cause> ExplainOutage(std::vector<Cause> causes, const supervisor::CensusReport& census,
                                  const std::vector<ServerStatus>& servers) {
   const auto outage = std::ranges::find_if(
       causes, [](const Cause& cause) { return cause.fault.code == "data-node-down"; });
   if (outage == causes.end()) return causes;
   HealthReason& fault = outage->fault;
   DownNodes down;
-  for (const DataNodeReport& node : census.nodes) {
+  for (const supervisor::DataNodeReport& node : census.nodes) {
     if (std::ranges::count(fault.nodes, node.node.id) == 0) continue;
     down.push_back(&node);
     if (down.size() > kOutageNamesMax) continue;

@@ -17,14 +17,15 @@ namespace almanac::server {
 [[nodiscard]] std::string HostPartOf(const std::string& address);
 
 /// Whether a server or a data node responds on the host that `address` names.
-[[nodiscard]] bool DoesHostRespond(const std::string& address, const CensusReport& census,
+[[nodiscard]] bool DoesHostRespond(const std::string& address,
+                                   const supervisor::CensusReport& census,
                                    const std::vector<ServerStatus>& servers);
 
 /// Rewords the cause `data-node-down`, if there is one. A host is down if the addresses of a data
 /// node and of a server name it, and none of its members responds. The causes of its servers then
 /// become effects, and so does the wait of other data nodes for them.
 [[nodiscard]] std::vector<Cause> ExplainOutage(std::vector<Cause> causes,
-                                               const CensusReport& census,
+                                               const supervisor::CensusReport& census,
                                                const std::vector<ServerStatus>& servers);
 
 }  // namespace almanac::server

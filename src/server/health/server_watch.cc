@@ -8,9 +8,9 @@
 
 #include "base/log.h"
 #include "model/conditions/maintenance.h"
-#include "server/census/census.h"
 #include "server/health/cluster_status.h"
 #include "server/membership/cluster_members.h"
+#include "supervisor/census/census.h"
 
 namespace almanac::server {
 namespace {
@@ -75,8 +75,8 @@ ServerWatch::Offsets ServerWatch::ReadOffsets() const {
   }
   const auto census = env_.census.report();
   std::size_t asked = 0;
-  for (const DataNodeReport& node : census->nodes) {
-    if (node.state == DataNodeState::kDown) continue;
+  for (const supervisor::DataNodeReport& node : census->nodes) {
+    if (node.state == supervisor::DataNodeState::kDown) continue;
     if (++asked > kDataClocksMax) break;
     requests.push_back({&env_.data_nodes, node.node.tcp_address, "/status"});
   }

@@ -24,15 +24,17 @@
 #include "server/health/clock_reader.h"
 #include "server/membership/leadership_transfer.h"
 
-namespace almanac::server {
-
+namespace almanac::supervisor {
 class Census;
+}  // namespace almanac::supervisor
+
+namespace almanac::server {
 
 /// Borrowed. The pool must be stopped before the ServerWatch is destroyed.
 struct ServerWatchEnvironment {
   TransferEnvironment self;
   const AnnouncementTable& announcements;
-  const Census& census;
+  const supervisor::Census& census;
   const consensus::Measurements& measurements;
   ClockSource servers;
   ClockSource data_nodes;

@@ -6,7 +6,7 @@
 #include <tuple>
 #include <utility>
 
-#include "server/fitness/standing.h"
+#include "supervisor/fitness/standing.h"
 
 namespace almanac::server {
 namespace {
@@ -22,11 +22,11 @@ MappedShard MapShard(const ShardMapSource& source, const model::ShardGroup& grou
 }
 
 void CountInCell(const MappedShard& mapped, std::uint64_t bytes, ShardMapCell& cell) {
-  const ShardHealth health = mapped.standing.health;
+  const supervisor::ShardHealth health = mapped.standing.health;
   ++cell.shards;
   cell.bytes += bytes;
-  if (health == ShardHealth::kUnderReplicated) ++cell.under_replicated;
-  if (health > ShardHealth::kUnderReplicated) ++cell.unavailable;
+  if (health == supervisor::ShardHealth::kUnderReplicated) ++cell.under_replicated;
+  if (health > supervisor::ShardHealth::kUnderReplicated) ++cell.unavailable;
   if (mapped.busy.task != nullptr) ++cell.moving;
 }
 
@@ -39,7 +39,7 @@ void AddToColumn(const ShardMapSource& source, const model::ShardGroup& group,
     const MappedShard mapped = MapShard(source, group, shard);
     for (const auto& [node, activity] : mapped.activities)
       ++column.cells[node].activities[activity];
-    if (mapped.standing.health == ShardHealth::kOwnerless) {
+    if (mapped.standing.health == supervisor::ShardHealth::kOwnerless) {
       CountInCell(mapped, 0, column.cells[NodeId()]);
       continue;
     }
@@ -149,7 +149,7 @@ CellListing ListCell(const ShardMapSource& source, NodeId node, std::size_t offs
       const bool is_listed = node == NodeId() || shard.owners.Contains(node);
       if (!is_listed && !source.moving.contains(shard.id)) continue;
       MappedShard mapped = MapShard(source, *group, shard);
-      const bool is_ownerless = mapped.standing.health == ShardHealth::kOwnerless;
+      const bool is_ownerless = mapped.standing.health == supervisor::ShardHealth::kOwnerless;
       if ((is_listed && is_ownerless == (node == NodeId())) || mapped.activities.contains(node)) {
         shards.push_back(std::move(mapped));
       }

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "model/jobs/shard_jobs.h"
-#include "server/fitness/judge.h"
+#include "supervisor/fitness/judge.h"
 
 namespace almanac::server {
 
@@ -43,7 +43,7 @@ inline constexpr std::array kCopyActivities = {CopyActivity::kQueued, CopyActivi
 [[nodiscard]] std::string_view Name(CopyActivity activity);
 
 struct ShardMapSource {
-  const fitness::Judge& judge;
+  const supervisor::fitness::Judge& judge;
   const std::map<ShardId, BusyTask>& moving;
   /// The live groups that are shown, by rising start time.
   std::vector<const model::ShardGroup*> groups;
@@ -72,7 +72,7 @@ struct ShardMapColumn {
 struct MappedShard {
   const model::ShardGroup* group = nullptr;
   const model::Shard* shard = nullptr;
-  ShardStanding standing;
+  supervisor::ShardStanding standing;
   BusyTask busy{};
   std::map<NodeId, CopyActivity> activities{};  ///< Of the nodes that `busy` involves.
 };

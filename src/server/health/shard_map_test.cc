@@ -36,8 +36,8 @@ class ShardMapTest : public ::testing::Test {
   }
   [[nodiscard]] ShardMapSource Source() { return {judge.emplace(census), moving, {&group}, 2}; }
 
-  CensusReport census{model::EmptyCluster(), {}, nullptr};
-  std::optional<fitness::Judge> judge;
+  supervisor::CensusReport census{model::EmptyCluster(), {}, nullptr};
+  std::optional<supervisor::fitness::Judge> judge;
   model::ShardGroup group;
   model::ShardTask task{.shard = ShardId(7), .source = NodeId(1), .destination = NodeId(3)};
   std::map<ShardId, BusyTask> moving = {{task.shard, {model::JobId(1), &task}}};

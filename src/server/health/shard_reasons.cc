@@ -17,10 +17,10 @@
 #include "model/events/event_history.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "server/census/copy_review.h"
-#include "server/census/shard_notes.h"
-#include "server/fitness/standing.h"
 #include "server/health/losses.h"
+#include "supervisor/census/copy_review.h"
+#include "supervisor/census/shard_notes.h"
+#include "supervisor/fitness/standing.h"
 
 namespace almanac::server {
 namespace {
@@ -38,11 +38,11 @@ constexpr const char* kRepairFirst =
     "after a power cut, first repair the node as docs/power_cuts.md describes; ";
 
 /// "; down: a:8088, b:8088", or nothing. The same with "refused" for those that cannot start.
-std::string DownNodesText(const CensusReport& report, bool are_refused) {
+std::string DownNodesText(const supervisor::CensusReport& report, bool are_refused) {
   std::string text;
   std::size_t count = 0;
-  for (const DataNodeReport& node : report.nodes) {
-    if (node.state != DataNodeState::kDown || node.shard_count == 0 ||
+  for (const supervisor::DataNodeReport& node : report.nodes) {
+    if (node.state != supervisor::DataNodeState::kDown || node.shard_count == 0 ||
         node.is_refused != are_refused) {
       continue;
     }
@@ -54,13 +54,14 @@ std::string DownNodesText(const CensusReport& report, bool are_refused) {
 }
 
 /// The newest job that works on an under-replicated shard; 0 unless each of them has a job.
-model::JobId JobOfUnderReplicated(const CensusReport& report) {
+model::JobId JobOfUnderReplicated(const supervisor::CensusReport& report) {
   const auto busy = model::BusyShards(model::JobsOf(*report.cluster));
   model::JobId newest;
   std::size_t count = 0;
-  for (const ShardFault& fault : report.shards->faults) {
+  for (const supervisor::ShardFault& fault : report.shards->faults) {
     const auto job = busy.find(fault.shard);
-    if (fault.standing.health != ShardHealth::kUnderReplicated || job == busy.end()) continue;
+    if (fault.standing.health != supervisor::ShardHealth::kUnderReplicated || job == busy.end())
+      continue;
     newest = std::max(newest, job->second);
     ++count;
   }
@@ -83,11 +84,11 @@ std::string OtherDisksText(const model::Cluster& cluster) {
 }
 
 /// A new disk counts too if a stray on it has read a write-ahead log that outlived the old one.
-bool IsOnOldDisk(const CensusReport& report, const DataNodeReport& node) {
+bool IsOnOldDisk(const supervisor::CensusReport& report, const supervisor::DataNodeReport& node) {
   const model::NodeDisk* disk =
       report.cluster ? model::DisksOf(*report.cluster).Find(node.node.id) : nullptr;
   if (disk == nullptr) return false;
-  const auto has_old_log = [&](const UnownedCopy& copy) {
+  const auto has_old_log = [&](const supervisor::UnownedCopy& copy) {
     const datanode::ShardCounters* counters = node.activity->statistics.Find(copy.shard);
     return copy.is_stray() && counters != nullptr && datanode::HasReplayedLog(*counters);
   };
@@ -97,7 +98,8 @@ bool IsOnOldDisk(const CensusReport& report, const DataNodeReport& node) {
 
 /// Whether the events show that the database or policy of each stray was dropped. Only the node's
 /// statistics tell which those are.
-bool AreStraysOfDrops(const CensusReport& report, const DataNodeReport& node) {
+bool AreStraysOfDrops(const supervisor::CensusReport& report,
+                      const supervisor::DataNodeReport& node) {
   if (!report.cluster || !node.activity) return false;
   const model::EventHistory& events = model::EventsOf(report.cluster->private_state());
   // Replaced metadata, and a node that joins with files, leave strays whose points may be wanted.
@@ -115,7 +117,7 @@ bool AreStraysOfDrops(const CensusReport& report, const DataNodeReport& node) {
   for (const model::Event* event : events.Select({.after = after, .action = "policy.drop"})) {
     dropped.emplace(event->database, event->object);
   }
-  return std::ranges::all_of(node.unowned, [&](const UnownedCopy& copy) {
+  return std::ranges::all_of(node.unowned, [&](const supervisor::UnownedCopy& copy) {
     if (!copy.is_stray()) return true;
     const datanode::ShardCounters* counters = node.activity->statistics.Find(copy.shard);
     if (copy.is_in_metadata || counters == nullptr) return false;
@@ -125,8 +127,8 @@ bool AreStraysOfDrops(const CensusReport& report, const DataNodeReport& node) {
   });
 }
 
-HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node,
-                          std::string text) {
+HealthReason StraysReason(const supervisor::CensusReport& report,
+                          const supervisor::DataNodeReport& node, std::string text) {
   HealthReason reason{Verdict::kDegraded,
                       "stray-copies",
                       std::move(text),
@@ -134,7 +136,7 @@ HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node
                       "points included; delete the others",
                       {"influxd-ctl strays"}};
   AddStrayCommands(node, &reason);
-  if (std::ranges::any_of(node.unowned, [](const UnownedCopy& copy) {
+  if (std::ranges::any_of(node.unowned, [](const supervisor::UnownedCopy& copy) {
         return copy.origin == model::CopyOrigin::kSurplus;
       })) {
     reason.advice =
@@ -143,14 +145,14 @@ HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node
         reason.advice;
   }
   const std::string repeats =
-      report.cluster ? WarnOfRepeatingIds(*report.cluster, node.unowned) : "";
+      report.cluster ? supervisor::WarnOfRepeatingIds(*report.cluster, node.unowned) : "";
   if (!repeats.empty()) reason.advice = repeats;
   const std::string& address = node.node.tcp_address;
   if (repeats.empty() && AreStraysOfDrops(report, node)) {
     reason.advice =
         "their database or policy was dropped, and a write during a DROP leaves such copies; "
         "delete them, and restart the node if that is refused";
-    reason.commands = {StrayDeleteCommand(address, node.unowned)};
+    reason.commands = {supervisor::StrayDeleteCommand(address, node.unowned)};
     reason.dangerous.clear();
     return reason;
   }
@@ -163,14 +165,15 @@ HealthReason StraysReason(const CensusReport& report, const DataNodeReport& node
   reason.commands.resize(1);
   reason.dangerous = {{"influxd-ctl strays delete " + ShellWord(address),
                        "deletes these copies, with any points that only they hold"}};
-  if (std::string merge = StrayMergeCommand(address, node.unowned); !merge.empty()) {
+  if (std::string merge = supervisor::StrayMergeCommand(address, node.unowned); !merge.empty()) {
     reason.dangerous.push_back({std::move(merge), "brings back the points that were deleted"});
   }
   return reason;
 }
 
 /// The nodes that a job is refilling.
-std::vector<std::string> NodesBeingRefilled(const CensusReport& report, model::JobId job) {
+std::vector<std::string> NodesBeingRefilled(const supervisor::CensusReport& report,
+                                            model::JobId job) {
   std::set<NodeId> refilled;
   model::FindJob(*report.cluster, job)
       ->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
@@ -178,7 +181,7 @@ std::vector<std::string> NodesBeingRefilled(const CensusReport& report, model::J
         return false;
       });
   std::vector<std::string> nodes;
-  for (const DataNodeReport& node : report.nodes) {
+  for (const supervisor::DataNodeReport& node : report.nodes) {
     if (refilled.contains(node.node.id)) nodes.push_back(node.node.tcp_address);
   }
   return nodes;
@@ -186,16 +189,17 @@ std::vector<std::string> NodesBeingRefilled(const CensusReport& report, model::J
 
 /// The nodes whose old disks hold stray copies of under-replicated shards. `heal` cannot refill
 /// those copies.
-std::vector<std::string> NodesWithOldStrays(const CensusReport& report) {
+std::vector<std::string> NodesWithOldStrays(const supervisor::CensusReport& report) {
   std::set<ShardId> lacking;
-  for (const ShardFault& fault : report.shards->faults) {
-    if (fault.standing.health == ShardHealth::kUnderReplicated) lacking.insert(fault.shard);
+  for (const supervisor::ShardFault& fault : report.shards->faults) {
+    if (fault.standing.health == supervisor::ShardHealth::kUnderReplicated)
+      lacking.insert(fault.shard);
   }
-  const auto is_in_the_way = [&](const UnownedCopy& copy) {
+  const auto is_in_the_way = [&](const supervisor::UnownedCopy& copy) {
     return copy.is_stray() && lacking.contains(copy.shard);
   };
   std::vector<std::string> nodes;
-  for (const DataNodeReport& node : report.nodes) {
+  for (const supervisor::DataNodeReport& node : report.nodes) {
     if (IsOnOldDisk(report, node) && std::ranges::any_of(node.unowned, is_in_the_way)) {
       nodes.push_back(node.node.tcp_address);
     }
@@ -205,15 +209,17 @@ std::vector<std::string> NodesWithOldStrays(const CensusReport& report) {
 
 /// No job reads or repairs a copy that has opened without its files, so a restart comes first.
 /// Returns whether that is all that the shards with this health need.
-bool AdviseRestarts(const CensusReport& report, ShardHealth health, HealthReason* reason) {
+bool AdviseRestarts(const supervisor::CensusReport& report, supervisor::ShardHealth health,
+                    HealthReason* reason) {
   if (!report.cluster) return false;
   std::set<std::string> nodes;
   bool is_enough = true;
-  for (const ShardFault& fault : report.shards->faults) {
+  for (const supervisor::ShardFault& fault : report.shards->faults) {
     if (fault.standing.health != health) continue;
     std::size_t expected = fault.standing.replicas.size();
     for (const NodeId node : fault.standing.missing) {
-      const model::CopyState state = StateOfCopy(report, *report.cluster, fault.shard, node);
+      const model::CopyState state =
+          supervisor::StateOfCopy(report, *report.cluster, fault.shard, node);
       if (FindDoubt(state, model::DoubtCause::kUnloaded) == nullptr) continue;
       nodes.insert(report.Find(node)->node.tcp_address);
       ++expected;
@@ -229,8 +235,10 @@ bool AdviseRestarts(const CensusReport& report, ShardHealth health, HealthReason
 }
 
 /// For under-replicated shards whose owners all run.
-void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
-  const auto lacks_copy = [](const ShardFault& fault) { return !fault.standing.missing.empty(); };
+void AdviseOnMissingReplicas(const supervisor::CensusReport& report, HealthReason* reason) {
+  const auto lacks_copy = [](const supervisor::ShardFault& fault) {
+    return !fault.standing.missing.empty();
+  };
   if (const model::JobId job = JobOfUnderReplicated(report); job != model::JobId()) {
     reason->text += OtherDisksText(NodesBeingRefilled(report, job));
     reason->advice = "wait for job " + std::to_string(job.value());
@@ -253,36 +261,39 @@ void AdviseOnMissingReplicas(const CensusReport& report, HealthReason* reason) {
     if (std::ranges::any_of(report.shards->faults, lacks_copy)) {
       reason->advice = std::string(kRepeatDrop) + kRepairFirst + "otherwise " + reason->advice;
     }
-    if (AdviseRestarts(report, ShardHealth::kUnderReplicated, reason)) reason->commands.pop_back();
+    if (AdviseRestarts(report, supervisor::ShardHealth::kUnderReplicated, reason))
+      reason->commands.pop_back();
   }
 }
 
 /// Null unless nodes that count as down may be running.
-const char* FirstStepForRunningNodes(const CensusReport& report) {
+const char* FirstStepForRunningNodes(const supervisor::CensusReport& report) {
   if (!DownNodesText(report, true).empty())
     return "correct the cluster token of the nodes that are refused";
-  return std::ranges::any_of(report.nodes, &DataNodeReport::is_unresolved) ? "repair DNS first"
-                                                                           : nullptr;
+  return std::ranges::any_of(report.nodes, &supervisor::DataNodeReport::is_unresolved)
+             ? "repair DNS first"
+             : nullptr;
 }
 
 /// Whether an owner is down, and it is too early to give up its points.
-bool MayOwnerReturn(const CensusReport& report) {
+bool MayOwnerReturn(const supervisor::CensusReport& report) {
   if (!report.cluster) return false;
-  const fitness::Judge judge(report);
-  return std::ranges::any_of(report.nodes, [&](const DataNodeReport& node) {
-    return node.state == DataNodeState::kDown && node.shard_count > 0 &&
-           !IsFit(judge.OfNode(node.node.id), fitness::Purpose::kGiveUp);
+  const supervisor::fitness::Judge judge(report);
+  return std::ranges::any_of(report.nodes, [&](const supervisor::DataNodeReport& node) {
+    return node.state == supervisor::DataNodeState::kDown && node.shard_count > 0 &&
+           !IsFit(judge.OfNode(node.node.id), supervisor::fitness::Purpose::kGiveUp);
   });
 }
 
-std::string AdviceOnUnavailableShards(const CensusReport& report) {
+std::string AdviceOnUnavailableShards(const supervisor::CensusReport& report) {
   constexpr const char* kStart =
       "start the owners, or check their logs for shards that failed to open";
   if (report.shards->unavailable > 0 && MayOwnerReturn(report)) return kStart;
   // The leader cannot mark a full disk, so it does not know yet whether any file is lost.
   std::vector<std::string> unknown;
-  for (const DataNodeReport& node : report.nodes) {
-    if (report.cluster && node.is_listed() && HasUnrecordedDisk(*report.cluster, node)) {
+  for (const supervisor::DataNodeReport& node : report.nodes) {
+    if (report.cluster && node.is_listed() &&
+        supervisor::HasUnrecordedDisk(*report.cluster, node)) {
       unknown.push_back(node.node.tcp_address);
     }
   }
@@ -298,20 +309,20 @@ std::string AdviceOnUnavailableShards(const CensusReport& report) {
 /// The commands that merge the copies which jobs have left of the `lost` shards. Those copies are
 /// no strays, so the commands must name their shards. A merge deletes the copy, so it is safe only
 /// once the owners run on the volumes that they will keep.
-std::vector<DangerousCommand> MergesOfLeftCopies(const CensusReport& report,
+std::vector<DangerousCommand> MergesOfLeftCopies(const supervisor::CensusReport& report,
                                                  const std::vector<ShardId>& lost) {
-  const std::vector<std::string> advised = RescueCommands(report);
+  const std::vector<std::string> advised = supervisor::RescueCommands(report);
   std::vector<DangerousCommand> merges;
-  for (const DataNodeReport& node : report.nodes) {
+  for (const supervisor::DataNodeReport& node : report.nodes) {
     std::string command = "influxd-ctl strays merge " + ShellWord(node.node.tcp_address);
     std::size_t count = 0;
-    for (const UnownedCopy& copy : node.unowned) {
+    for (const supervisor::UnownedCopy& copy : node.unowned) {
       if (!copy.is_stray() && copy.can_be_merged() &&
           std::ranges::binary_search(lost, copy.shard) && ++count <= kLeftCopiesPerCommand) {
         command += " " + std::to_string(copy.shard.value());
       }
     }
-    if (count == 0 || node.state == DataNodeState::kDown ||
+    if (count == 0 || node.state == supervisor::DataNodeState::kDown ||
         std::ranges::count(advised, command) > 0) {
       continue;
     }
@@ -339,8 +350,8 @@ std::string AdviceOnDeletes(const model::Cluster& cluster, const std::vector<Sha
 
 }  // namespace
 
-std::vector<HealthReason> ShardReasons(const CensusReport& report) {
-  const ShardTally& tally = *report.shards;
+std::vector<HealthReason> ShardReasons(const supervisor::CensusReport& report) {
+  const supervisor::ShardTally& tally = *report.shards;
   std::vector<HealthReason> reasons;
   const auto add = [&](std::size_t count, const char* code, const std::string& what,
                        const std::string& advice, const char* command = nullptr) {
@@ -358,8 +369,10 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
   add(tally.unavailable, "shards-unavailable",
       "no readable replica" + down + (report.cluster ? OtherDisksText(*report.cluster) : ""),
       first_step != nullptr ? first_step : AdviceOnUnavailableShards(report));
-  if (tally.unavailable > 0) AdviseRestarts(report, ShardHealth::kUnavailable, &reasons.back());
-  if (const std::vector<std::string> rescues = RescueCommands(report); !rescues.empty()) {
+  if (tally.unavailable > 0)
+    AdviseRestarts(report, supervisor::ShardHealth::kUnavailable, &reasons.back());
+  if (const std::vector<std::string> rescues = supervisor::RescueCommands(report);
+      !rescues.empty()) {
     HealthReason& unavailable = reasons.back();
     std::ranges::copy(rescues, std::back_inserter(unavailable.commands));
     unavailable.advice =
@@ -392,14 +405,16 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
       "write those points again; or remove one replica with remove-shard, and then run heal");
   add(tally.incomparable, "replicas-incomparable", "replicas that cannot be compared",
       "remove the cause that the list of shards names");
-  const auto has_problem = [](const ShardFault& fault) { return !fault.standing.problem.empty(); };
+  const auto has_problem = [](const supervisor::ShardFault& fault) {
+    return !fault.standing.problem.empty();
+  };
   if (const auto first = std::ranges::find_if(tally.faults, has_problem);
       first != tally.faults.end()) {
     reasons.back().advice +=
         "; for shard " + std::to_string(first->shard.value()) + ": " + first->standing.problem;
   }
-  for (const DataNodeReport& node : report.nodes) {
-    std::string strays = DescribeStrays(node.node.tcp_address, node.unowned);
+  for (const supervisor::DataNodeReport& node : report.nodes) {
+    std::string strays = supervisor::DescribeStrays(node.node.tcp_address, node.unowned);
     if (strays.empty()) continue;
     reasons.push_back(StraysReason(report, node, std::move(strays)));
   }
@@ -407,8 +422,8 @@ std::vector<HealthReason> ShardReasons(const CensusReport& report) {
 }
 
 std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
-                                           const CensusReport& report) {
-  const std::vector<ShardId> lost = LostShards(cluster);
+                                           const supervisor::CensusReport& report) {
+  const std::vector<ShardId> lost = supervisor::LostShards(cluster);
   if (lost.empty()) return {};
   std::string command = "influxd-ctl give-up-shards";
   if (lost.size() > kLostShardsPerCommand) {
@@ -429,7 +444,7 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
                     : "check the owners' disks and logs; stop a node to mount its earlier volume "
                       "in place of the present one; ";
   HealthReason reason{Verdict::kDegraded, "shards-lost",
-                      "the files of " + NameShards(lost) + " (" +
+                      "the files of " + supervisor::NameShards(lost) + " (" +
                           NameList("database", databases, kLostDatabasesNamed) +
                           ") are gone from every owner, or fail to open" + disks,
                       AdviceOnDeletes(cluster, lost) + kRepairFirst + way_back +
@@ -445,14 +460,14 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
   return {std::move(reason)};
 }
 
-std::size_t CountHealthyButLost(const CensusReport& report) {
-  const fitness::Judge judge(report);
+std::size_t CountHealthyButLost(const supervisor::CensusReport& report) {
+  const supervisor::fitness::Judge judge(report);
   return static_cast<std::size_t>(
-      std::ranges::count_if(LostShards(*report.cluster), [&](ShardId id) {
+      std::ranges::count_if(supervisor::LostShards(*report.cluster), [&](ShardId id) {
         const model::ShardView shard = model::FindShard(*report.cluster, id);
-        return IsKept(*shard.database, *shard.group) &&
+        return supervisor::IsKept(*shard.database, *shard.group) &&
                Classify(judge, {id, shard.owners->list(), {}}, shard.policy->replica_n).health ==
-                   ShardHealth::kHealthy;
+                   supervisor::ShardHealth::kHealthy;
       }));
 }
 

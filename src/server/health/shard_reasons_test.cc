@@ -20,18 +20,18 @@ std::string AdviceBesideOldStray(ShardId stray, const std::vector<NodeId>& missi
   disks.nodes.push_back({.node = NodeId(1), .kind = model::DiskKind::kOld});
   model::PrivateState state = model::EmptyCluster()->private_state();
   state.disks = std::make_shared<const model::Disks>(disks);
-  ShardTally tally;
+  supervisor::ShardTally tally;
   tally.total = tally.under_replicated = 1;
-  ShardFault& fault = tally.faults.emplace_back();
+  supervisor::ShardFault& fault = tally.faults.emplace_back();
   fault.shard = ShardId(7);
-  fault.standing.health = ShardHealth::kUnderReplicated;
+  fault.standing.health = supervisor::ShardHealth::kUnderReplicated;
   fault.standing.missing = missing;
 
-  CensusReport report;
+  supervisor::CensusReport report;
   report.cluster =
       std::make_shared<const model::Cluster>(model::EmptyCluster()->public_state(), state);
-  report.shards = std::make_shared<const ShardTally>(tally);
-  DataNodeReport& node = report.nodes.emplace_back();
+  report.shards = std::make_shared<const supervisor::ShardTally>(tally);
+  supervisor::DataNodeReport& node = report.nodes.emplace_back();
   node.node.id = NodeId(1);
   node.node.tcp_address = "d1:8088";
   node.unowned.emplace_back().shard = stray;

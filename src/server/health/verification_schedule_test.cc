@@ -9,7 +9,7 @@
 #include "model/conditions/observations.h"
 #include "testing/kits/verification_test_kit.h"
 
-namespace almanac::server::job_test {
+namespace almanac::supervisor::job_test {
 namespace {
 
 VerificationBacklog BacklogOf(World& world) {
@@ -215,4 +215,4 @@ TEST(VerificationSchedule, MissedWritesAreReportedUntilTheirShardIsCompared) {
 }
 
 }  // namespace
-}  // namespace almanac::server::job_test
+}  // namespace almanac::supervisor::job_test

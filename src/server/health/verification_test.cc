@@ -8,11 +8,11 @@
 
 #include "model/conditions/observations.h"
 #include "server/health/shard_reasons.h"
-#include "server/placement/layout_of.h"
-#include "server/placement/planner.h"
+#include "supervisor/placement/layout_of.h"
+#include "supervisor/placement/planner.h"
 #include "testing/kits/verification_test_kit.h"
 
-namespace almanac::server::job_test {
+namespace almanac::supervisor::job_test {
 namespace {
 
 /// Leaves the newest `kept` points, as a node does that is given an empty disk under writes.
@@ -119,10 +119,10 @@ TEST(Verification, ALostShardIsCriticalUnderEveryLeaderUntilItIsGivenUp) {
     const ClusterStatus status = StatusOf(world);
     EXPECT_EQ(status.verdict, Severity::kCritical);
     EXPECT_EQ(status.reasons.at(0).dangerous.at(0).command, "influxd-ctl give-up-shards 1");
-    EXPECT_EQ(CountHealthyButLost(*world.TakeCensus()), 1U);
+    EXPECT_EQ(server::CountHealthyButLost(*world.TakeCensus()), 1U);
     world.Commit(model::GiveUpShards{{shard}});
     EXPECT_EQ(StatusOf(world).verdict, Severity::kOk);
-    EXPECT_EQ(CountHealthyButLost(*world.TakeCensus()), 0U);
+    EXPECT_EQ(server::CountHealthyButLost(*world.TakeCensus()), 0U);
   });
 }
 
@@ -442,4 +442,4 @@ TEST(Verification, OkAndFullyVerifiedMeansThatEveryOwnerHasEveryPoint) {
 }
 
 }  // namespace
-}  // namespace almanac::server::job_test
+}  // namespace almanac::supervisor::job_test

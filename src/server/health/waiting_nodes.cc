@@ -44,15 +44,15 @@ bool MayHaveJustVanished(const ClusterFacts& facts, const std::vector<ServerStat
 /// Only a data node on the server's host shows that. Without one, the server may be frozen.
 bool HasLongBeenOff(const ClusterFacts& facts, const std::vector<ServerStatus>& servers,
                     const ServerStatus& server) {
-  const CensusReport& census = *facts.health.census;
+  const supervisor::CensusReport& census = *facts.health.census;
   return !DoesHostRespond(server.http_address, census, servers) &&
-         std::ranges::any_of(census.nodes, [&](const DataNodeReport& node) {
+         std::ranges::any_of(census.nodes, [&](const supervisor::DataNodeReport& node) {
            return HostPartOf(node.node.tcp_address) == HostPartOf(server.http_address) &&
                   facts.instant - node.down_since.value_or(facts.instant) > kPollWaitMax;
          });
 }
 
-bool IsAnnouncementLate(const ClusterFacts& facts, const DataNodeReport& node) {
+bool IsAnnouncementLate(const ClusterFacts& facts, const supervisor::DataNodeReport& node) {
   const auto heard = facts.announced.find(node.node.tcp_address);
   return heard != facts.announced.end() &&
          heard->second.time.value_or(facts.now).unix_nanos <
@@ -93,8 +93,9 @@ std::optional<HealthReason> FindWaitingNodes(const ClusterFacts& facts,
   }
   if (!explains_silence) return std::nullopt;
   std::vector<std::string> waiting;
-  for (const DataNodeReport& node : facts.health.census->nodes) {
-    if (node.state == DataNodeState::kDown || node.is_refused || node.is_detached) continue;
+  for (const supervisor::DataNodeReport& node : facts.health.census->nodes) {
+    if (node.state == supervisor::DataNodeState::kDown || node.is_refused || node.is_detached)
+      continue;
     const bool is_silent = std::erase(*silent_nodes, node.node.http_address) > 0;
     if (is_silent || IsAnnouncementLate(facts, node) || (is_recent && !node.gateway_start)) {
       waiting.push_back(node.node.tcp_address);

@@ -35,7 +35,7 @@ class WaitingNodesTest : public ::testing::Test {
     health.raft.emplace().leadership = {consensus::Role::kLeader, Term(1), RaftId(2), true};
     for (const std::uint64_t id : {1U, 2U, 3U}) {
       const std::string host = "h" + std::to_string(id);
-      DataNodeReport& node = nodes_.emplace_back();
+      supervisor::DataNodeReport& node = nodes_.emplace_back();
       node.node = {NodeId(10 + id), host + ":8086", host + ":8088", {}};
       node.uploaded_at = facts_.instant + 1h;  // It needs no listing.
       facts_.announced[host + ":8088"].time = facts_.announced[host + ":8089"].time = facts_.now;
@@ -58,7 +58,7 @@ class WaitingNodesTest : public ::testing::Test {
   void SetFirstServerUp(bool is_up) { Peers()[0].is_active = is_up; }
   void CutFirstHost() {
     SetFirstServerUp(false);
-    nodes_[0].state = DataNodeState::kDown;
+    nodes_[0].state = supervisor::DataNodeState::kDown;
   }
   void Commit(const model::Command& command) {
     model::EntryContext entry;
@@ -72,8 +72,9 @@ class WaitingNodesTest : public ::testing::Test {
   }
 
   ClusterStatus Assessed() {
-    facts_.health.census = std::make_shared<const CensusReport>(
-        CensusReport{facts_.cluster, nodes_, std::make_shared<const ShardTally>(), facts_.instant});
+    facts_.health.census = std::make_shared<const supervisor::CensusReport>(
+        supervisor::CensusReport{facts_.cluster, nodes_,
+                                 std::make_shared<const supervisor::ShardTally>(), facts_.instant});
     return AssessCluster(facts_);
   }
   static Codes CodesOf(const std::vector<HealthReason>& reasons) {
@@ -90,14 +91,14 @@ class WaitingNodesTest : public ::testing::Test {
   }
 
   ClusterFacts facts_;
-  std::vector<DataNodeReport> nodes_;
+  std::vector<supervisor::DataNodeReport> nodes_;
   std::uint64_t index_ = 10;
 };
 
 TEST_F(WaitingNodesTest, TheOutageOfAHostSaysWhatHangsAndWhatEndsIt) {
   CutFirstHost();
   const ClusterStatus status = Assessed();
-  const CensusReport& census = *facts_.health.census;
+  const supervisor::CensusReport& census = *facts_.health.census;
   const auto causes = ExplainOutage(GroupByCause(status.reasons, census), census, status.servers);
   ASSERT_EQ(causes.size(), 1U);
   EXPECT_THAT(causes[0].impact, HasSubstr("some writes can hang"));

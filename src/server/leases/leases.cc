@@ -131,7 +131,7 @@ std::optional<QuerierSituation> Leases::Observe(const store::View& view, Querier
   const auto& jobs = cluster.private_state().shard_jobs;
   if (report != querier->report || marks != querier->marks || placement != querier->placement ||
       jobs != querier->jobs) {
-    querier->facts = GatherQuerierFacts(fitness::Judge({*report, cluster, wall_now}));
+    querier->facts = GatherQuerierFacts(supervisor::fitness::Judge({*report, cluster, wall_now}));
     querier->report = std::move(report);
     querier->marks = marks;
     querier->placement = placement;

@@ -46,7 +46,7 @@ class Leases {
  public:
   using Done = std::function<void(Result<LeaseAnswer>)>;
 
-  using Report = std::function<std::shared_ptr<const CensusReport>()>;
+  using Report = std::function<std::shared_ptr<const supervisor::CensusReport>()>;
 
   /// `duration`: how long a grant lasts, more than 0. The references outlive this. `report` must
   /// not block; without it, the lease for continuous queries is like any other.
@@ -81,7 +81,7 @@ class Leases {
     QuerierRule rule;
     std::optional<Instant> silent_since;  ///< Nothing while no request is expected.
     QuerierFacts facts{};
-    std::shared_ptr<const CensusReport> report{};  ///< `facts` follow from these four.
+    std::shared_ptr<const supervisor::CensusReport> report{};  ///< `facts` follow from these four.
     std::vector<model::MaintenanceMark> marks{};
     std::shared_ptr<const model::Placement> placement{};
     std::shared_ptr<const model::ShardJobs> jobs{};

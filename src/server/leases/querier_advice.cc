@@ -18,18 +18,20 @@ namespace {
 constexpr std::size_t kRestartAdviceItemsMax = 5;
 
 /// By node: the databases with a shard of which that node is the only running owner.
-std::map<NodeId, std::set<std::string>> FindSolelyServed(const fitness::Judge& judge) {
+std::map<NodeId, std::set<std::string>> FindSolelyServed(const supervisor::fitness::Judge& judge) {
   std::map<NodeId, std::set<std::string>> databases;
-  ForEachKeptShard(judge.cluster(), [&](const auto& database, const auto&, const auto& shard) {
-    std::set<NodeId> running;
-    for (const model::ShardOwner& owner : shard.owners) {
-      const fitness::Conditions is = judge.OfNode(owner.node_id);
-      if (!is.HasAny({fitness::Condition::kDown, fitness::Condition::kHung})) {
-        running.insert(owner.node_id);
-      }
-    }
-    if (running.size() == 1) databases[*running.begin()].insert(database.name);
-  });
+  supervisor::ForEachKeptShard(
+      judge.cluster(), [&](const auto& database, const auto&, const auto& shard) {
+        std::set<NodeId> running;
+        for (const model::ShardOwner& owner : shard.owners) {
+          const supervisor::fitness::Conditions is = judge.OfNode(owner.node_id);
+          if (!is.HasAny(
+                  {supervisor::fitness::Condition::kDown, supervisor::fitness::Condition::kHung})) {
+            running.insert(owner.node_id);
+          }
+        }
+        if (running.size() == 1) databases[*running.begin()].insert(database.name);
+      });
   return databases;
 }
 
@@ -37,7 +39,7 @@ std::string FormatWholeSeconds(model::UnixNanos time) {
   return FormatGoTime(WallTime{time - time % 1'000'000'000});
 }
 
-std::string DescribeRecomputeDeadline(const fitness::Judge& judge, WallTime gap_start) {
+std::string DescribeRecomputeDeadline(const supervisor::fitness::Judge& judge, WallTime gap_start) {
   model::UnixNanos deadline = model::kMaxTime;
   for (const model::QueryReach& query : model::ReachesOfQueries(judge.cluster().public_state())) {
     const model::UnixNanos oldest =
@@ -69,8 +71,8 @@ std::string DescribeGap(WallTime start) {
          " until the next run on any node (see docs/maintenance.md#recompute-a-gap)";
 }
 
-RestartAdvice AdviseRestart(const fitness::Judge& judge, const std::vector<NodeId>& unsafe,
-                            WallTime gap_start) {
+RestartAdvice AdviseRestart(const supervisor::fitness::Judge& judge,
+                            const std::vector<NodeId>& unsafe, WallTime gap_start) {
   const auto address_of = [&](NodeId id) {
     const model::Node* node = model::FindDataNode(judge.cluster().public_state(), id);
     return node == nullptr ? std::to_string(id.value()) : node->tcp_address;
@@ -89,7 +91,7 @@ RestartAdvice AdviseRestart(const fitness::Judge& judge, const std::vector<NodeI
                              NameList("database", served[chosen], kRestartAdviceItemsMax) +
                              " until it is back"
                        : ", which causes no outage while the other data nodes run";
-  const DataNodeReport* seen = judge.census().Find(chosen);
+  const supervisor::DataNodeReport* seen = judge.census().Find(chosen);
   if (seen != nullptr && seen->presence.start.shown == 0) {
     advice.remedy += "; keep it stopped for 5 s, because the leader cannot read its start time";
   }

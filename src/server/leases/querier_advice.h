@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "server/fitness/judge.h"
+#include "supervisor/fitness/judge.h"
 
 namespace almanac::server {
 
@@ -28,7 +28,7 @@ struct RestartAdvice {
 
 /// `unsafe` is not empty. `gap_start` is when the gap in the results began, or would begin. Visits
 /// every shard group.
-[[nodiscard]] RestartAdvice AdviseRestart(const fitness::Judge& judge,
+[[nodiscard]] RestartAdvice AdviseRestart(const supervisor::fitness::Judge& judge,
                                           const std::vector<NodeId>& unsafe, WallTime gap_start);
 
 }  // namespace almanac::server

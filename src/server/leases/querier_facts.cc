@@ -20,33 +20,34 @@ constexpr Duration kRecentSpan = std::chrono::minutes(30);
 /// A shard that expires within this time could be deleted before a former holder has read it.
 constexpr Duration kExpiryNotice = std::chrono::minutes(10);
 
-QuerierState QuerierStateOf(fitness::Conditions conditions, bool resamples) {
-  using enum fitness::Condition;
+QuerierState QuerierStateOf(supervisor::fitness::Conditions conditions, bool resamples) {
+  using enum supervisor::fitness::Condition;
   if (conditions.Has(kDown)) return QuerierState::kDown;
   if (conditions.Has(kHung)) return QuerierState::kHung;
   // A node on a new disk gets all new writes, so only a query that resamples misses points there.
   if (conditions.HasAny({kStarting, kCatchingUp}) || (resamples && conditions.Has(kRefilling))) {
     return QuerierState::kReturning;
   }
-  return IsFit(conditions, fitness::Purpose::kService) ? QuerierState::kSound
-                                                       : QuerierState::kUnfit;
+  return IsFit(conditions, supervisor::fitness::Purpose::kService) ? QuerierState::kSound
+                                                                   : QuerierState::kUnfit;
 }
 
 /// An owner reads its own copy. Any other node reads that of any owner that responds.
-bool ReadsAllPoints(const fitness::JudgedShard& shard, NodeId reader) {
-  const auto is_complete = [](const fitness::JudgedCopy& copy) {
-    return IsFit(copy.conditions, fitness::Purpose::kReplica) &&
-           !copy.conditions.HasAny({fitness::Condition::kOtherDisk, fitness::Condition::kJoining});
+bool ReadsAllPoints(const supervisor::fitness::JudgedShard& shard, NodeId reader) {
+  const auto is_complete = [](const supervisor::fitness::JudgedCopy& copy) {
+    return IsFit(copy.conditions, supervisor::fitness::Purpose::kReplica) &&
+           !copy.conditions.HasAny({supervisor::fitness::Condition::kOtherDisk,
+                                    supervisor::fitness::Condition::kJoining});
   };
-  if (const fitness::JudgedCopy* own = shard.Find(reader)) return is_complete(*own);
+  if (const supervisor::fitness::JudgedCopy* own = shard.Find(reader)) return is_complete(*own);
   return std::ranges::any_of(shard.copies, is_complete) &&
-         std::ranges::all_of(shard.copies, [&](const fitness::JudgedCopy& copy) {
-           return is_complete(copy) || copy.conditions.Has(fitness::Condition::kDown);
+         std::ranges::all_of(shard.copies, [&](const supervisor::fitness::JudgedCopy& copy) {
+           return is_complete(copy) || copy.conditions.Has(supervisor::fitness::Condition::kDown);
          });
 }
 
-bool LacksSources(const fitness::Judge& judge, const std::vector<model::QueryReach>& queries,
-                  const model::QueryRunner& runner) {
+bool LacksSources(const supervisor::fitness::Judge& judge,
+                  const std::vector<model::QueryReach>& queries, const model::QueryRunner& runner) {
   const std::int64_t now = judge.now().unix_nanos;
   bool lacks = false;
   const auto check = [&](const model::RetentionPolicy& /*policy*/, const model::ShardGroup& group) {
@@ -58,7 +59,7 @@ bool LacksSources(const fitness::Judge& judge, const std::vector<model::QueryRea
   return lacks;
 }
 
-void AddRecentOwners(const fitness::Judge& judge, QuerierFacts* facts) {
+void AddRecentOwners(const supervisor::fitness::Judge& judge, QuerierFacts* facts) {
   std::set<const model::RetentionPolicy*> sources;
   for (const model::QueryReach& query : facts->queries) {
     for (const auto* policy : SourcePolicies(judge.cluster(), query)) sources.insert(policy);
@@ -78,8 +79,9 @@ void AddRecentOwners(const fitness::Judge& judge, QuerierFacts* facts) {
 }
 
 /// Whether a query reads the shard soon, if the last run was at `last_run`.
-bool IsAboutToBeRead(const fitness::Judge& judge, const std::vector<model::QueryReach>& queries,
-                     const model::ShardView& shard, std::int64_t last_run) {
+bool IsAboutToBeRead(const supervisor::fitness::Judge& judge,
+                     const std::vector<model::QueryReach>& queries, const model::ShardView& shard,
+                     std::int64_t last_run) {
   if (shard.group->start_time > judge.now().unix_nanos + kRecentSpan.count()) return false;
   return std::ranges::any_of(queries, [&](const model::QueryReach& query) {
     return shard.group->end_time > ClampedSum(query.FirstResultAfter(last_run), -query.look_back) &&
@@ -89,7 +91,7 @@ bool IsAboutToBeRead(const fitness::Judge& judge, const std::vector<model::Query
 
 // During kAdmit, even a copy without a mark lacks the last seconds. A client can repeat its query,
 // but a continuous query stores its result.
-void AddReadersOfJoiningCopies(const fitness::Judge& judge, const model::Lease* lease,
+void AddReadersOfJoiningCopies(const supervisor::fitness::Judge& judge, const model::Lease* lease,
                                QuerierFacts* facts) {
   const std::int64_t now = judge.now().unix_nanos;
   const model::QueryRunner* holder = lease == nullptr ? nullptr : lease->FindRunner(lease->owner);
@@ -153,28 +155,28 @@ bool HasExpiringSources(const model::Cluster& cluster,
   return expires;
 }
 
-QuerierFacts GatherQuerierFacts(const fitness::Judge& judge) {
+QuerierFacts GatherQuerierFacts(const supervisor::fitness::Judge& judge) {
   const model::Cluster& cluster = judge.cluster();
   QuerierFacts facts{.queries = model::ReachesOfQueries(cluster.public_state())};
   const bool resamples = facts.Resamples();
   const model::Lease* lease =
       model::FindLease(*cluster.private_state().leases, model::kContinuousQuerier);
-  for (const DataNodeReport& node : judge.census().nodes) {
+  for (const supervisor::DataNodeReport& node : judge.census().nodes) {
     const NodeId id = node.node.id;
-    const fitness::Conditions conditions = judge.OfNode(id);
+    const supervisor::fitness::Conditions conditions = judge.OfNode(id);
     const model::QueryRunner* former =
         lease == nullptr || lease->owner == id ? nullptr : lease->FindRunner(id);
     const bool may_run = former != nullptr && (!former->is_unsafe || former->expired_until != 0);
     facts.nodes[id] = {
         QuerierStateOf(conditions, resamples),
-        conditions.Has(fitness::Condition::kMaintenance),
+        conditions.Has(supervisor::fitness::Condition::kMaintenance),
         node.presence,
-        conditions.Has(fitness::Condition::kDraining),
+        conditions.Has(supervisor::fitness::Condition::kDraining),
         may_run && LacksSources(judge, facts.queries, *former),
         Duration(judge.census().TimeOn(id, judge.now()).unix_nanos - judge.now().unix_nanos),
         may_run && HasExpiringSources(cluster, facts.queries, *former, judge.now()),
         node.clock_error > Duration(),
-        conditions.Has(fitness::Condition::kDamaged)};
+        conditions.Has(supervisor::fitness::Condition::kDamaged)};
   }
   if (lease != nullptr && model::WasRemoved(cluster.public_state(), lease->owner)) {
     facts.nodes[lease->owner] = {.state = QuerierState::kDown,

@@ -17,7 +17,7 @@
 #include "base/clock.h"
 #include "base/strong_id.h"
 #include "model/queries/query_reach.h"
-#include "server/fitness/judge.h"
+#include "supervisor/fitness/judge.h"
 
 namespace almanac::server {
 
@@ -32,7 +32,7 @@ enum class QuerierState : std::uint8_t {
 struct QuerierNode {
   QuerierState state = QuerierState::kSound;
   bool is_in_maintenance = false;
-  Presence presence{};
+  supervisor::Presence presence{};
   bool is_draining = false;
   /// It is a former holder, and would now recompute results from a copy that lacks points.
   bool lacks_sources = false;
@@ -96,6 +96,6 @@ struct QuerierSituation {
 
 /// Visits every data node and continuous query, but only the shard groups that are recent or that a
 /// former holder would read.
-[[nodiscard]] QuerierFacts GatherQuerierFacts(const fitness::Judge& judge);
+[[nodiscard]] QuerierFacts GatherQuerierFacts(const supervisor::fitness::Judge& judge);
 
 }  // namespace almanac::server

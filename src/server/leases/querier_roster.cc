@@ -85,8 +85,9 @@ const model::QueryRunner* QuerierRoster::RecordOf(const QuerierSituation& at, No
   if (record == nullptr) return nullptr;
   const Instant granted_by =
       Of(node).granted_at.value_or(std::min(leads_since_, at.InstantOf(record->granted_until)));
-  const Certainty restart = at.facts.Of(node).presence.RestartSince(granted_by, record->started);
-  return restart == Certainty::kProved ? nullptr : record;
+  const supervisor::Certainty restart =
+      at.facts.Of(node).presence.RestartSince(granted_by, record->started);
+  return restart == supervisor::Certainty::kProved ? nullptr : record;
 }
 
 std::optional<model::QueryRunner> QuerierRoster::FinalRecordOf(const QuerierSituation& at,
@@ -112,7 +113,7 @@ std::optional<WallTime> QuerierRoster::RememberedRun(const QuerierSituation& at,
   if (RecordOf(at, node) != nullptr) return WallTime{LastRunOf(at, node)};
   const Requests its = Of(node);
   if (at.facts.keeps_records || !its.granted_at ||
-      at.facts.Of(node).presence.RestartSince(*its.granted_at) == Certainty::kProved) {
+      at.facts.Of(node).presence.RestartSince(*its.granted_at) == supervisor::Certainty::kProved) {
     return std::nullopt;
   }
   return its.granted_wall;

@@ -135,7 +135,7 @@ bool QuerierRule::IsHolderAwaited(const QuerierSituation& at) const {
   const NodeId id = at.lease.owner;
   const QuerierNode holder = at.facts.Of(id);
   if (!at.facts.nodes.contains(id) || holder.is_absent() ||
-      holder.presence.RestartSince(HolderActiveAt(at)) == Certainty::kProved) {
+      holder.presence.RestartSince(HolderActiveAt(at)) == supervisor::Certainty::kProved) {
     return false;
   }
   return TimeSinceExpiry(at) < kLongRunMax &&
@@ -147,8 +147,10 @@ bool QuerierRule::IsVacant(const QuerierSituation& at) const {
 }
 
 bool QuerierRule::MayHolderHaveRestarted(const QuerierSituation& at) const {
-  const Certainty restart = at.facts.Of(at.lease.owner).presence.RestartSince(HolderActiveAt(at));
-  if (restart != Certainty::kUnknown) return restart >= Certainty::kSuspected;
+  const supervisor::Certainty restart =
+      at.facts.Of(at.lease.owner).presence.RestartSince(HolderActiveAt(at));
+  if (restart != supervisor::Certainty::kUnknown)
+    return restart >= supervisor::Certainty::kSuspected;
   return TimeSinceExpiry(at) >= Duration() && !handover_ && !roster_.WasGranted(at.lease.owner);
 }
 

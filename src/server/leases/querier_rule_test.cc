@@ -313,7 +313,8 @@ TEST(QuerierRule, AStartTimeEndsNoRecordIfItIsTheSameOrAGrantHasFollowed) {
   const Instant before_last_grant = world.now();
   world.CallOffMaintenance(kNodeA);
   world.Run(minutes(1));
-  for (const ProcessStart& start : {ProcessStart{world.now(), 1}, {before_last_grant, 2}}) {
+  for (const supervisor::ProcessStart& start :
+       {supervisor::ProcessStart{world.now(), 1}, {before_last_grant, 2}}) {
     world.facts.nodes[kNodeA].presence.start = start;
     world.Run(seconds(3));
     world.ChangeLeader();

@@ -46,9 +46,9 @@ QuerierTurns::History QuerierTurns::Of(const QuerierSituation& at, NodeId node) 
     if (record->period > 0) its.last_gap = its.period = Duration(record->period);
   }
   // A new process remembers no run, and may have another run-interval.
-  const Certainty restart =
+  const supervisor::Certainty restart =
       at.facts.Of(node).presence.RestartSince(its.asked_at.value_or(Instant::min()));
-  return restart == Certainty::kProved ? History() : its;
+  return restart == supervisor::Certainty::kProved ? History() : its;
 }
 
 bool QuerierTurns::IsRegular(const QuerierSituation& at, NodeId node) const {

@@ -8,13 +8,13 @@
 #include <vector>
 
 #include "model/conditions/maintenance.h"
-#include "server/census/census.h"
-#include "server/fitness/live_readiness.h"
-#include "server/fitness/standing.h"
 #include "server/maintenance/querier_wait.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/leadership_transfer.h"
 #include "store/execute_and_wait.h"
+#include "supervisor/census/census.h"
+#include "supervisor/fitness/live_readiness.h"
+#include "supervisor/fitness/standing.h"
 
 namespace almanac::server {
 namespace {
@@ -43,12 +43,14 @@ class MaintenanceStep {
  private:
   /// No wait ends these faults, so they are no obstacle.
   void WarnOfLastingFaults() {
-    using enum fitness::Condition;
-    const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
+    using enum supervisor::fitness::Condition;
+    const supervisor::fitness::Judge judge(
+        supervisor::fitness::Evidence{*census_, *cluster_, now_});
     const bool is_end = request_.action == MaintenanceAction::kEnd;
-    for (const DataNodeReport& node : census_->nodes) {
-      const std::string why = WhyUnfit(judge.OfNode(node.node.id).Among({kDamaged, kWrongClock}),
-                                       fitness::Purpose::kClients, node.node.tcp_address);
+    for (const supervisor::DataNodeReport& node : census_->nodes) {
+      const std::string why =
+          WhyUnfit(judge.OfNode(node.node.id).Among({kDamaged, kWrongClock}),
+                   supervisor::fitness::Purpose::kClients, node.node.tcp_address);
       if (why.empty() || is_end != (node.node.id == request_.node)) continue;
       outcome_.warnings.push_back(
           why + (is_end ? "; until then, it gets no clients if other nodes can take them"
@@ -76,8 +78,10 @@ class MaintenanceStep {
 
   /// Afterwards, a rollback to any earlier snapshot of the node's disk shows as an old disk.
   void RenewMarker() {
-    const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
-    const auto bar = FindBarringCondition(judge.OfNode(request_.node), fitness::Purpose::kMarker);
+    const supervisor::fitness::Judge judge(
+        supervisor::fitness::Evidence{*census_, *cluster_, now_});
+    const auto bar =
+        FindBarringCondition(judge.OfNode(request_.node), supervisor::fitness::Purpose::kMarker);
     const Status renewed = bar ? Fail(ErrorCode::kUnavailable, Describe(*bar, "it"))
                                : env_.renew_marker(request_.node);
     if (renewed) return;
@@ -89,8 +93,9 @@ class MaintenanceStep {
 
   /// This is no obstacle: the node needs the restart, and does not show whether it has space again.
   void WarnOfFullDisk() {
-    using enum fitness::Condition;
-    const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
+    using enum supervisor::fitness::Condition;
+    const supervisor::fitness::Judge judge(
+        supervisor::fitness::Evidence{*census_, *cluster_, now_});
     if (!judge.OfNode(request_.node).HasAny({kWritesFailing, kFull})) return;
     outcome_.warnings.push_back(
         "if the disk of " + request_.address +
@@ -126,17 +131,19 @@ class MaintenanceStep {
       CheckServerReturn();
       return {};
     }
-    if (Status read = ReadCensus(Urgency::kSparing); !read) return read;
-    using enum fitness::Condition;
-    const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_});
-    fitness::Conditions conditions = judge.OfNode(request_.node);
-    if (fitness::CountsAsStarting(env_.census, {*census_, *cluster_, now_}, request_.node))
+    if (Status read = ReadCensus(supervisor::Urgency::kSparing); !read) return read;
+    using enum supervisor::fitness::Condition;
+    const supervisor::fitness::Judge judge(
+        supervisor::fitness::Evidence{*census_, *cluster_, now_});
+    supervisor::fitness::Conditions conditions = judge.OfNode(request_.node);
+    if (supervisor::fitness::CountsAsStarting(env_.census, {*census_, *cluster_, now_},
+                                              request_.node))
       conditions.Set(kStarting);
     // Failing writes take no node out of service if most nodes have them.
-    if (ReadinessOf(judge, request_.node).kind == fitness::Readiness::Kind::kOk) {
+    if (ReadinessOf(judge, request_.node).kind == supervisor::fitness::Readiness::Kind::kOk) {
       conditions.Set(kWritesFailing, false);
     }
-    auto bar = FindBarringCondition(conditions, fitness::Purpose::kService);
+    auto bar = FindBarringCondition(conditions, supervisor::fitness::Purpose::kService);
     if (!bar && conditions.Has(kOverdue)) bar = kOverdue;
     // A starting node opens its HTTP port last.
     if (!bar && request_.keeps_mark && IsMarked(request_.node) && conditions.Has(kQueuesUnknown) &&
@@ -145,7 +152,8 @@ class MaintenanceStep {
     }
     if (!bar) return {};
     // Any other condition is a fault that the mark must not hide, and a mark would block a refill.
-    is_on_its_way_ = fitness::Conditions{kDown, kStarting, kCatchingUp, kQueuesUnknown}.Has(*bar);
+    is_on_its_way_ =
+        supervisor::fitness::Conditions{kDown, kStarting, kCatchingUp, kQueuesUnknown}.Has(*bar);
     AddNotReady(
         Describe(*bar, "it") + (is_on_its_way_ ? "" : "; " + Remedy(*bar, request_.address, {})),
         /*is_permanent=*/bar == kDetached && request_.keeps_mark);
@@ -165,7 +173,7 @@ class MaintenanceStep {
 
   /// Reads the statistics first and lists the shards afterwards, so that the listings include what
   /// a drained handoff queue has delivered. The metadata comes last.
-  Status ReadCensus(Urgency urgency) {
+  Status ReadCensus(supervisor::Urgency urgency) {
     auto report =
         env_.census.RefreshActivity(began_, urgency).and_then([this](const auto& /*earlier*/) {
           return env_.census.Refresh();
@@ -204,32 +212,33 @@ class MaintenanceStep {
            peer != raft.peers.end() && peer->is_active && peer->matched >= committed);
       const NodeId node = MetaNodeIdOf(*cluster_, member);
       voters_.push_back({node, member.http_address, is_current,
-                         IsMarked(node)
-                             ? fitness::DescribeMaintenance(*cluster_, node, member.http_address)
-                             : ""});
+                         IsMarked(node) ? supervisor::fitness::DescribeMaintenance(
+                                              *cluster_, node, member.http_address)
+                                        : ""});
     }
   }
 
   /// The client repeats the step while it has obstacles. So only a step that would otherwise
   /// succeed reads the statistics of a node during the pause that follows its last read.
   Status CheckDataNode() {
-    if (Status read = ReadCensus(Urgency::kSparing); !read) return read;
+    if (Status read = ReadCensus(supervisor::Urgency::kSparing); !read) return read;
     const bool has_old_statistics =
-        std::ranges::any_of(census_->nodes, [&](const DataNodeReport& node) {
+        std::ranges::any_of(census_->nodes, [&](const supervisor::DataNodeReport& node) {
           return node.has_workload() && node.activity->asked_at < began_;
         });
     if (has_old_statistics) {
       AddObstaclesAsOf(std::nullopt);
       if (!outcome_.obstacles.empty()) return {};
       outcome_.outages.clear();
-      if (Status read = ReadCensus(Urgency::kAtOnce); !read) return read;
+      if (Status read = ReadCensus(supervisor::Urgency::kAtOnce); !read) return read;
     }
     AddObstaclesAsOf(began_);
     return {};
   }
 
   void AddObstaclesAsOf(std::optional<Instant> since) {
-    const fitness::Judge judge(fitness::Evidence{*census_, *cluster_, now_, since});
+    const supervisor::fitness::Judge judge(
+        supervisor::fitness::Evidence{*census_, *cluster_, now_, since});
     Add(CheckDataNodeStop(judge, request_.node));
     if (request_.action != MaintenanceAction::kConfirm) return;
     Add(CheckOwnQueues(judge, request_.node));
@@ -285,7 +294,7 @@ class MaintenanceStep {
   const Clock& clock_;
   const MaintenanceRequest& request_;
   const Instant began_ = clock_.Now();
-  std::shared_ptr<const CensusReport> census_;
+  std::shared_ptr<const supervisor::CensusReport> census_;
   std::shared_ptr<const model::Cluster> cluster_;
   WallTime now_;  ///< When `cluster_` was read.
   std::vector<VoterFact> voters_;

@@ -49,7 +49,7 @@ struct MaintenanceOutcome {
 /// Borrowed for the call.
 struct MaintenanceEnvironment {
   store::Store& store;
-  Census& census;
+  supervisor::Census& census;
   const HealthSources& health;
   std::function<Status(NodeId)> renew_marker;  ///< ReturnWatch::RenewMarker().
   Leases& leases;

@@ -8,8 +8,8 @@
 #include "base/go/go_time.h"
 #include "base/os/await.h"
 #include "model/lookups.h"
-#include "server/census/census.h"
 #include "server/leases/querier_advice.h"
+#include "supervisor/census/census.h"
 
 namespace almanac::server {
 namespace {
@@ -30,7 +30,7 @@ std::string WarnOfMissingSuccessor(const MaintenanceEnvironment& env, const std:
   if (unsafe.empty()) return text;
   const auto report = env.census.report();
   const RestartAdvice advice =
-      AdviseRestart(fitness::Judge(*report), unsafe, env.health.clock.WallNow());
+      AdviseRestart(supervisor::fitness::Judge(*report), unsafe, env.health.clock.WallNow());
   return text + "; " + advice.cause + "; to avoid the gap, end this maintenance, and first " +
          advice.remedy;
 }

@@ -12,37 +12,37 @@
 #include "base/text/quantities.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "server/fitness/claims.h"
-#include "server/fitness/standing.h"
+#include "supervisor/fitness/claims.h"
+#include "supervisor/fitness/standing.h"
 
 namespace almanac::server {
 namespace {
 
-using enum fitness::Condition;
-using fitness::Judge;
+using enum supervisor::fitness::Condition;
+using supervisor::fitness::Judge;
 
 /// The most shards, databases or nodes that one list names.
 constexpr std::size_t kObstacleItemsMax = 5;
 /// Any node may hold a queue for any other, so these bar the stop of every node.
-constexpr fitness::Conditions kUnreadQueues = {kQueuesUnknown, kQueuesHidden};
+constexpr supervisor::fitness::Conditions kUnreadQueues = {kQueuesUnknown, kQueuesHidden};
 
 void CheckStatistics(const Judge& judge, StopObstacles* out) {
-  for (const DataNodeReport& node : judge.census().nodes) {
+  for (const supervisor::DataNodeReport& node : judge.census().nodes) {
     const auto bar = FindBarringCondition(judge.OfNode(node.node.id).Among(kUnreadQueues),
-                                          fitness::Purpose::kStop);
+                                          supervisor::fitness::Purpose::kStop);
     if (!bar) continue;
     const std::string& address = node.node.tcp_address;
     out->push_back({ObstacleKind::kNoEvidence,
                     Describe(*bar, address) + (node.activity_problem.empty() ? "" : ": ") +
                         node.activity_problem + "; " +
-                        (node.has_too_many_statistics ? std::string(kFewerShardsAdvice)
+                        (node.has_too_many_statistics ? std::string(supervisor::kFewerShardsAdvice)
                                                       : Remedy(*bar, address, {})),
                     /*is_permanent=*/bar == kQueuesHidden});
   }
 }
 
 void CheckShards(const Judge& judge, const model::Node& node, StopObstacles* out) {
-  fitness::DependentShards dependent_shards(judge);
+  supervisor::fitness::DependentShards dependent_shards(judge);
   std::vector<ShardId> unhealed;
   std::vector<ShardId> unreplicated;
   std::set<std::string> databases;
@@ -50,11 +50,11 @@ void CheckShards(const Judge& judge, const model::Node& node, StopObstacles* out
   const auto check = [&](const model::Database& database, const model::RetentionPolicy& policy,
                          const model::Shard& shard) {
     if (!shard.owners.Contains(node.id)) return;
-    fitness::JudgedShard judged = judge.OfShard(shard);
+    supervisor::fitness::JudgedShard judged = judge.OfShard(shard);
     if (judged.Find(node.id)->conditions.Has(kClaimed)) claimed.insert(database.name);
     judged.RemoveCopiesOn(node);
     if (!judged.copies.empty()) {
-      dependent_shards.Check(judged, fitness::Purpose::kStandIn);
+      dependent_shards.Check(judged, supervisor::fitness::Purpose::kStandIn);
     } else if (policy.replica_n > 1 && judge.census().nodes.size() > 1) {
       unhealed.push_back(shard.id);
     } else {
@@ -62,7 +62,7 @@ void CheckShards(const Judge& judge, const model::Node& node, StopObstacles* out
       databases.insert(database.name);
     }
   };
-  ForEachKeptShard(judge.cluster(), check);
+  supervisor::ForEachKeptShard(judge.cluster(), check);
   const std::string outcome = " would have no complete replica";
   for (std::string& text : dependent_shards.Explain("", outcome)) {
     out->push_back({ObstacleKind::kLastReplica, std::move(text)});
@@ -106,7 +106,7 @@ void CheckJobs(const Judge& judge, const model::Node& node, StopObstacles* out) 
                                             node.tcp_address});
   }
   for (const std::uint64_t id :
-       fitness::RestoresLoadingNode(judge.cluster(), node.id, judge.now())) {
+       supervisor::fitness::RestoresLoadingNode(judge.cluster(), node.id, judge.now())) {
     out->push_back(
         {ObstacleKind::kJob, "restore " + std::to_string(id) + " depends on " + node.tcp_address});
   }
@@ -114,16 +114,16 @@ void CheckJobs(const Judge& judge, const model::Node& node, StopObstacles* out) 
 
 /// Reports the node's pending handoff queues. `are_targets_responsive` selects those whose targets
 /// respond, or those whose targets do not.
-void CheckQueuesOf(const Judge& judge, const DataNodeReport& node, bool are_targets_responsive,
-                   StopObstacles* out) {
+void CheckQueuesOf(const Judge& judge, const supervisor::DataNodeReport& node,
+                   bool are_targets_responsive, StopObstacles* out) {
   const auto is_responsive = [&](NodeId id) { return !judge.OfNode(id).HasAny({kDown, kHung}); };
   if (!is_responsive(node.node.id) || !node.activity) return;
   std::set<std::string> targets;
   for (const auto& [id, shard] : node.activity->pending) {
-    const DataNodeReport* target = judge.census().Find(id);
+    const supervisor::DataNodeReport* target = judge.census().Find(id);
     if (target == nullptr || is_responsive(id) != are_targets_responsive) continue;
     const model::ShardView found = model::FindShard(judge.cluster(), shard);
-    if (!found || !IsKept(*found.database, *found.group)) continue;
+    if (!found || !supervisor::IsKept(*found.database, *found.group)) continue;
     targets.insert(target->node.tcp_address +
                    (are_targets_responsive ? "" : " (" + std::string(target->state_name()) + ")"));
   }
@@ -142,11 +142,11 @@ std::string_view Name(ObstacleKind kind) {
 }
 
 StopObstacles CheckDataNodeStop(const Judge& judge, NodeId node) {
-  const DataNodeReport* report = judge.census().Find(node);
+  const supervisor::DataNodeReport* report = judge.census().Find(node);
   CHECK(report != nullptr);
   StopObstacles obstacles;
-  std::string why =
-      WhyUnfit(judge.OfNode(node), fitness::Purpose::kOwnStop, report->node.tcp_address);
+  std::string why = WhyUnfit(judge.OfNode(node), supervisor::fitness::Purpose::kOwnStop,
+                             report->node.tcp_address);
   if (!why.empty()) obstacles.push_back({ObstacleKind::kCatchingUp, std::move(why)});
   CheckShards(judge, report->node, &obstacles);
   CheckJobs(judge, report->node, &obstacles);
@@ -157,14 +157,14 @@ StopObstacles CheckDataNodeStop(const Judge& judge, NodeId node) {
 
 StopObstacles CheckOwnQueues(const Judge& judge, NodeId node) {
   StopObstacles obstacles;
-  if (const DataNodeReport* report = judge.census().Find(node)) {
+  if (const supervisor::DataNodeReport* report = judge.census().Find(node)) {
     CheckQueuesOf(judge, *report, /*are_targets_responsive=*/true, &obstacles);
   }
   return obstacles;
 }
 
-std::size_t CountRemovableQueues(const DataNodeReport& node) {
-  if (node.state == DataNodeState::kDown || node.is_hung || !node.activity) return 0;
+std::size_t CountRemovableQueues(const supervisor::DataNodeReport& node) {
+  if (node.state == supervisor::DataNodeState::kDown || node.is_hung || !node.activity) return 0;
   // A queue without traffic in this run has already outlasted a restart.
   return static_cast<std::size_t>(
       std::ranges::count_if(node.activity->statistics.handoff.queues, [](const auto& queue) {

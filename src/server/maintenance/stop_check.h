@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/fitness/judge.h"
+#include "supervisor/fitness/judge.h"
 
 namespace almanac::server {
 
@@ -45,16 +45,16 @@ using StopObstacles = std::vector<StopObstacle>;
 
 /// Returns the reasons why the data node must not stop now. `node` must be in the census. The judge
 /// must take only listings and statistics from after the request. It visits every shard group.
-[[nodiscard]] StopObstacles CheckDataNodeStop(const fitness::Judge& judge, NodeId node);
+[[nodiscard]] StopObstacles CheckDataNodeStop(const supervisor::fitness::Judge& judge, NodeId node);
 
 /// Reports the handoff queues that the node is still delivering. These drain only after clients
 /// stop writing to the node, so CheckDataNodeStop() ignores them. It reports only the queues whose
 /// target is down or hung.
-[[nodiscard]] StopObstacles CheckOwnQueues(const fitness::Judge& judge, NodeId node);
+[[nodiscard]] StopObstacles CheckOwnQueues(const supervisor::fitness::Judge& judge, NodeId node);
 
 /// Counts the node's handoff queues that it will remove by itself once they are delivered. If it
 /// restarts first, it never removes them, and fails its next write to each of their shards.
-[[nodiscard]] std::size_t CountRemovableQueues(const DataNodeReport& node);
+[[nodiscard]] std::size_t CountRemovableQueues(const supervisor::DataNodeReport& node);
 
 struct VoterFact {
   NodeId node;

@@ -11,8 +11,8 @@
 #include "model/apply/apply.h"
 #include "model/apply/retention_rules.h"
 #include "model/jobs/shard_jobs.h"
-#include "server/census/copy_review.h"
-#include "server/fitness/claims.h"
+#include "supervisor/census/copy_review.h"
+#include "supervisor/fitness/claims.h"
 
 namespace almanac::server {
 namespace {
@@ -36,11 +36,12 @@ class DataStopTest : public ::testing::Test {
     AddDatabase("db", 2);
     Commit(model::CreateDataNode{"c", "c"});
     for (const model::Node& node : census_.cluster->public_state().data_nodes->nodes) {
-      DataNodeReport& report = census_.nodes.emplace_back();
+      supervisor::DataNodeReport& report = census_.nodes.emplace_back();
       report.node = node;
-      report.listing =
-          std::make_shared<const ShardListing>(ShardListing{{}, 0, now_, census_.cluster});
-      report.activity = std::make_shared<const NodeActivity>(NodeActivity{now_});
+      report.listing = std::make_shared<const supervisor::ShardListing>(
+          supervisor::ShardListing{{}, 0, now_, census_.cluster});
+      report.activity =
+          std::make_shared<const supervisor::NodeActivity>(supervisor::NodeActivity{now_});
     }
   }
 
@@ -52,28 +53,29 @@ class DataStopTest : public ::testing::Test {
         model::CreateDatabase{name, model::RetentionPolicySpec{"rp", 0, model::kHour, replicas}});
     Commit(model::CreateShardGroup{name, "rp", 0});
   }
-  DataNodeReport& Self() { return census_.nodes.at(0); }
-  DataNodeReport& Peer() { return census_.nodes.at(1); }
-  DataNodeReport& Third() { return census_.nodes.at(2); }
-  void Queue(DataNodeReport* holder, const DataNodeReport& target) const {
-    NodeActivity activity{now_};
+  supervisor::DataNodeReport& Self() { return census_.nodes.at(0); }
+  supervisor::DataNodeReport& Peer() { return census_.nodes.at(1); }
+  supervisor::DataNodeReport& Third() { return census_.nodes.at(2); }
+  void Queue(supervisor::DataNodeReport* holder, const supervisor::DataNodeReport& target) const {
+    supervisor::NodeActivity activity{now_};
     activity.pending.emplace(target.node.id, ShardId(1));
-    holder->activity = std::make_shared<const NodeActivity>(activity);
+    holder->activity = std::make_shared<const supervisor::NodeActivity>(activity);
   }
-  StopObstacles Check(const DataNodeReport& node) const {
+  StopObstacles Check(const supervisor::DataNodeReport& node) const {
     return CheckDataNodeStop(Judged(), node.node.id);
   }
-  [[nodiscard]] fitness::Judge Judged() const {
-    return fitness::Judge(fitness::Evidence{census_, *census_.cluster, WallTime(), now_});
+  [[nodiscard]] supervisor::fitness::Judge Judged() const {
+    return supervisor::fitness::Judge(
+        supervisor::fitness::Evidence{census_, *census_.cluster, WallTime(), now_});
   }
   void Doubt(model::DoubtCause cause) {
     Commit(model::NoteCopies{{{.shard = ShardId(1), .node = Peer().node.id, .opened = {{cause}}}}});
   }
   void Review() {
-    census_.review = std::make_shared<const CopyReview>(
-        ReviewCopies(census_.review ? *census_.review : CopyReview(), census_));
+    census_.review = std::make_shared<const supervisor::CopyReview>(supervisor::ReviewCopies(
+        census_.review ? *census_.review : supervisor::CopyReview(), census_));
   }
-  void Mark(const DataNodeReport& node) {
+  void Mark(const supervisor::DataNodeReport& node) {
     Commit(model::SetMaintenance{node.node.id, model::kHour});
   }
   void Repair(std::int64_t at) {
@@ -87,28 +89,29 @@ class DataStopTest : public ::testing::Test {
   }
 
   const Instant now_ = Instant() + std::chrono::hours(1);
-  CensusReport census_{model::BootstrapCluster(model::GroupId{1}, "m:8091", "m:8089"), {}, nullptr};
+  supervisor::CensusReport census_{
+      model::BootstrapCluster(model::GroupId{1}, "m:8091", "m:8089"), {}, nullptr};
 };
 
 TEST_F(DataStopTest, EveryFaultOfTheOtherOwnerIsAnObstacleThatForceDoesNotCover) {
   EXPECT_EQ(CodesOf(Check(Self())), Codes{});
-  const CensusReport healthy = census_;
+  const supervisor::CensusReport healthy = census_;
   const std::vector<std::pair<std::string, std::function<void()>>> faults = {
-      {"is down", [&] { Peer().state = DataNodeState::kDown; }},
+      {"is down", [&] { Peer().state = supervisor::DataNodeState::kDown; }},
       {"is hung", [&] { Peer().is_hung = true; }},
       {"is catching up", [&] { Peer().is_catching_up = true; }},
       {"is starting", [&] { Peer().is_starting = true; }},
       {"has lost its list", [&] { Peer().is_detached = true; }},
       {"has not listed",
        [&] {
-         Peer().listing = std::make_shared<const ShardListing>(
-             ShardListing{{}, 0, now_ - std::chrono::seconds(1), census_.cluster});
+         Peer().listing = std::make_shared<const supervisor::ShardListing>(
+             supervisor::ShardListing{{}, 0, now_ - std::chrono::seconds(1), census_.cluster});
        }},
       {"has not received", [&] { Queue(&Third(), Peer()); }},
       {"has not received",
        [&] {
          Queue(&Third(), Peer());
-         Third().state = DataNodeState::kDown;
+         Third().state = supervisor::DataNodeState::kDown;
        }},
       {"may lack writes", [&] { Doubt(model::DoubtCause::kDroppedHandoff); }},
       {"may lack writes", [&] { Doubt(model::DoubtCause::kMissedWrites); }},
@@ -131,9 +134,10 @@ TEST_F(DataStopTest, EveryFaultOfTheOtherOwnerIsAnObstacleThatForceDoesNotCover)
 TEST_F(DataStopTest, ANodeThatSharesNoShardDoesNotMatterUnlessItHidesItsQueues) {
   Mark(Third());
   EXPECT_EQ(CodesOf(Check(Self())), Codes{});
-  Third().activity = std::make_shared<const NodeActivity>(NodeActivity{Instant()});
+  Third().activity =
+      std::make_shared<const supervisor::NodeActivity>(supervisor::NodeActivity{Instant()});
   EXPECT_EQ(CodesOf(Check(Self())), Codes{"no-evidence"});
-  Third().state = DataNodeState::kDown;
+  Third().state = supervisor::DataNodeState::kDown;
   EXPECT_EQ(CodesOf(Check(Self())), Codes{});
 }
 
@@ -163,22 +167,23 @@ TEST_F(DataStopTest, ADropThatAnEarlierLeaderNotedNeedsARepairUnderThisOne) {
 }
 
 TEST_F(DataStopTest, AMergeKeepsTheOwnersOfItsDatabaseUntilItsClaimExpires) {
-  Commit(model::AcquireLease{fitness::ClaimLeaseName("db", 3), NodeId(77), 10});
+  Commit(model::AcquireLease{supervisor::fitness::ClaimLeaseName("db", 3), NodeId(77), 10});
   EXPECT_EQ(CodesOf(Check(Self())), Codes{"job"});
   EXPECT_EQ(CodesOf(Check(Third())), Codes{});
-  const fitness::Judge later(fitness::Evidence{census_, *census_.cluster, WallTime{10}, now_});
+  const supervisor::fitness::Judge later(
+      supervisor::fitness::Evidence{census_, *census_.cluster, WallTime{10}, now_});
   EXPECT_EQ(CodesOf(CheckDataNodeStop(later, Self().node.id)), Codes{});
 }
 
 TEST_F(DataStopTest, TheNodeMayBeDownButNotCatchingUp) {
   Self().is_catching_up = true;
   EXPECT_EQ(CodesOf(Check(Self())), Codes{"catching-up"});
-  Self().state = DataNodeState::kDown;
+  Self().state = supervisor::DataNodeState::kDown;
   EXPECT_EQ(CodesOf(Check(Self())), Codes{});
 }
 
 TEST_F(DataStopTest, UnreplicatedShardsAreAnOutageOutsideTheMonitorDatabase) {
-  AddDatabase(std::string(kMonitorDatabaseName), 1);
+  AddDatabase(std::string(datanode::kMonitorDatabaseName), 1);
   EXPECT_EQ(CodesOf(Check(Self())), Codes{});
   AddDatabase("single", 1);
   const StopObstacles obstacles = Check(Self());
@@ -190,26 +195,27 @@ TEST_F(DataStopTest, UnreplicatedShardsAreAnOutageOutsideTheMonitorDatabase) {
 TEST_F(DataStopTest, AJobDependsOnItsDestinationAndOnEveryOwner) {
   Commit(model::StartJob{
       .tasks = {{.shard = ShardId(1), .source = Self().node.id, .destination = Third().node.id}}});
-  for (const DataNodeReport& node : census_.nodes) EXPECT_EQ(CodesOf(Check(node)), Codes{"job"});
+  for (const supervisor::DataNodeReport& node : census_.nodes)
+    EXPECT_EQ(CodesOf(Check(node)), Codes{"job"});
 }
 
 TEST_F(DataStopTest, OwnQueuesBlockTheMarkOnlyIfTheirTargetIsDown) {
   Queue(&Third(), Peer());
   EXPECT_EQ(CodesOf(Check(Third())), Codes{});
   EXPECT_EQ(CodesOf(CheckOwnQueues(Judged(), Third().node.id)), Codes{"own-queues"});
-  Peer().state = DataNodeState::kDown;
+  Peer().state = supervisor::DataNodeState::kDown;
   EXPECT_EQ(CodesOf(Check(Third())), Codes{"own-queues"});
 }
 
 TEST_F(DataStopTest, OnlyQueuesWithTrafficInThisIncarnationAreRemovable) {
-  NodeActivity activity{now_};
+  supervisor::NodeActivity activity{now_};
   activity.statistics.handoff.queues = {{{Peer().node.id, ShardId(1)}, {.succeeded = 1}},
                                         {{Peer().node.id, ShardId(2)}, {.bytes_written = 9}},
                                         {{Peer().node.id, ShardId(3)}, {.disk_bytes = 90}}};
-  Self().activity = std::make_shared<const NodeActivity>(activity);
+  Self().activity = std::make_shared<const supervisor::NodeActivity>(activity);
   EXPECT_EQ(CountRemovableQueues(Self()), 2U);
   EXPECT_EQ(CountRemovableQueues(Peer()), 0U);
-  Self().state = DataNodeState::kDown;
+  Self().state = supervisor::DataNodeState::kDown;
   EXPECT_EQ(CountRemovableQueues(Self()), 0U);
 }
 

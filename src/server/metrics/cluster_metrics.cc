@@ -7,14 +7,14 @@
 #include <map>
 #include <optional>
 
-#include "server/census/census_report.h"
-#include "server/placement/capacity.h"
+#include "supervisor/census/census_report.h"
+#include "supervisor/placement/capacity.h"
 
 namespace almanac::server::metrics {
 namespace {
 
-void AddCensus(const CensusReport& report, Families& to) {
-  const ShardTally& tally = *report.shards;
+void AddCensus(const supervisor::CensusReport& report, Families& to) {
+  const supervisor::ShardTally& tally = *report.shards;
   to.Begin("shards", "Shards by health, without _internal.", MetricType::Gauge);
   to.Value(Number(tally.total - tally.under_replicated - tally.unavailable - tally.ownerless),
            {{"health", "healthy"}});
@@ -33,10 +33,10 @@ void AddCensus(const CensusReport& report, Families& to) {
 
 /// Adds a value for each data node. `value_of` returns nothing for a node whose value is unknown.
 template <typename ValueOf>
-void AddByNode(const CensusReport& report, std::string_view name, std::string_view help,
+void AddByNode(const supervisor::CensusReport& report, std::string_view name, std::string_view help,
                const ValueOf& value_of, Families& to) {
   bool has_begun = false;
-  for (const DataNodeReport& node : report.nodes) {
+  for (const supervisor::DataNodeReport& node : report.nodes) {
     const std::optional<double> value = value_of(node);
     if (!value) continue;
     if (!std::exchange(has_begun, true)) {
@@ -47,80 +47,87 @@ void AddByNode(const CensusReport& report, std::string_view name, std::string_vi
   }
 }
 
-void AddDataNodes(const CensusReport& report, Instant now, Families& to) {
+void AddDataNodes(const supervisor::CensusReport& report, Instant now, Families& to) {
   const auto by_node = [&](std::string_view name, std::string_view help, const auto& value_of) {
     AddByNode(report, name, help, value_of, to);
   };
-  by_node("data_node_up", "1 unless the data node is down.", [](const DataNodeReport& each) {
-    return each.state == DataNodeState::kDown ? 0.0 : 1.0;
-  });
+  by_node("data_node_up", "1 unless the data node is down.",
+          [](const supervisor::DataNodeReport& each) {
+            return each.state == supervisor::DataNodeState::kDown ? 0.0 : 1.0;
+          });
   by_node("data_node_hung", "1 if the data node responds to pings, but its storage hangs.",
-          [](const DataNodeReport& each) { return each.is_hung ? 1.0 : 0.0; });
+          [](const supervisor::DataNodeReport& each) { return each.is_hung ? 1.0 : 0.0; });
   by_node("data_node_restarts_total", "Restarts of the data node that this server has proved.",
-          [](const DataNodeReport& each) { return Number(each.presence.restarts); });
+          [](const supervisor::DataNodeReport& each) { return Number(each.presence.restarts); });
   by_node("data_node_gateway", "1 if the data node has last answered through a gateway.",
-          [](const DataNodeReport& each) { return each.gateway_start ? 1.0 : 0.0; });
-  by_node("data_node_gateway_silent", "1 on the leader if the node's gateway does not reach it.",
-          [](const DataNodeReport& each) { return each.is_gateway_silent ? 1.0 : 0.0; });
-  by_node("data_node_maintenance", "1 while the data node is in maintenance.",
-          [](const DataNodeReport& each) { return each.is_in_maintenance ? 1.0 : 0.0; });
+          [](const supervisor::DataNodeReport& each) { return each.gateway_start ? 1.0 : 0.0; });
+  by_node(
+      "data_node_gateway_silent", "1 on the leader if the node's gateway does not reach it.",
+      [](const supervisor::DataNodeReport& each) { return each.is_gateway_silent ? 1.0 : 0.0; });
+  by_node(
+      "data_node_maintenance", "1 while the data node is in maintenance.",
+      [](const supervisor::DataNodeReport& each) { return each.is_in_maintenance ? 1.0 : 0.0; });
   by_node("data_node_certificate_expiry_time_seconds",
           "Earliest expiry in the certificate chains of the data node's ports, in Unix seconds.",
-          [](const DataNodeReport& each) {
+          [](const supervisor::DataNodeReport& each) {
             const std::optional<WallTime> expiry = each.certificate_expiry;
             return expiry ? std::optional(Seconds(Duration(expiry->unix_nanos))) : std::nullopt;
           });
   by_node("data_node_shards", "Shards that the data node owns, without _internal.",
-          [](const DataNodeReport& each) { return Number(each.shard_count); });
+          [](const supervisor::DataNodeReport& each) { return Number(each.shard_count); });
   by_node("data_node_bytes", "Size of the shards that the data node listed last.",
-          [](const DataNodeReport& each) {
+          [](const supervisor::DataNodeReport& each) {
             return each.listing ? std::optional(Number(each.bytes())) : std::nullopt;
           });
   by_node("data_node_capacity_bytes", "The data node's label `capacity`.",
-          [&](const DataNodeReport& each) {
-            const auto capacity = placement::CapacityOf(*report.cluster, each.node.id);
+          [&](const supervisor::DataNodeReport& each) {
+            const auto capacity = supervisor::placement::CapacityOf(*report.cluster, each.node.id);
             return capacity ? std::optional(Number(*capacity)) : std::nullopt;
           });
   by_node("data_node_listing_age_seconds", "Age of the data node's last listing of its shards.",
-          [&](const DataNodeReport& each) {
+          [&](const supervisor::DataNodeReport& each) {
             return each.listing ? std::optional(Seconds(now - each.listing->asked_at))
                                 : std::nullopt;
           });
   if (!report.is_current) return;
   by_node("data_node_stray_copies", "Copies on the data node that only an operator can clear.",
-          [](const DataNodeReport& each) {
-            return static_cast<double>(std::ranges::count_if(each.unowned, &UnownedCopy::is_stray));
+          [](const supervisor::DataNodeReport& each) {
+            return static_cast<double>(
+                std::ranges::count_if(each.unowned, &supervisor::UnownedCopy::is_stray));
           });
 }
 
-void AddWorkload(const CensusReport& report, Instant now, Families& to) {
+void AddWorkload(const supervisor::CensusReport& report, Instant now, Families& to) {
   const auto amount = [&](std::string_view name, std::string_view help, auto member) {
-    const auto value_of = [&](const DataNodeReport& each) {
+    const auto value_of = [&](const supervisor::DataNodeReport& each) {
       return each.has_workload() ? std::optional(Number(each.activity->workload.*member))
                                  : std::nullopt;
     };
     AddByNode(report, name, help, value_of, to);
   };
   const auto rate = [&](std::string_view name, std::string_view help, auto member) {
-    const auto value_of = [&](const DataNodeReport& each) -> std::optional<double> {
+    const auto value_of = [&](const supervisor::DataNodeReport& each) -> std::optional<double> {
       if (!each.has_workload()) return std::nullopt;
-      const std::optional<WorkloadRates>& rates = each.activity->workload.rates;
+      const std::optional<supervisor::WorkloadRates>& rates = each.activity->workload.rates;
       return rates ? std::optional((*rates).*member) : std::nullopt;
     };
     AddByNode(report, name, help, value_of, to);
   };
   rate("data_node_points_per_second", "Points that the data node stores, without _internal.",
-       &WorkloadRates::points);
+       &supervisor::WorkloadRates::points);
   rate("data_node_failed_writes_per_second", "Writes that fail by the data node's fault.",
-       &WorkloadRates::failed_writes);
+       &supervisor::WorkloadRates::failed_writes);
   rate("data_node_queries_per_second", "Queries that the data node finishes.",
-       &WorkloadRates::queries);
-  rate("data_node_query_seconds", "Mean duration of those queries.", &WorkloadRates::query_seconds);
-  amount("data_node_series", "Series on the data node, without _internal.", &Workload::series);
+       &supervisor::WorkloadRates::queries);
+  rate("data_node_query_seconds", "Mean duration of those queries.",
+       &supervisor::WorkloadRates::query_seconds);
+  amount("data_node_series", "Series on the data node, without _internal.",
+         &supervisor::Workload::series);
   amount("data_node_handoff_bytes", "Size of the data node's handoff queues that hold points.",
-         &Workload::handoff_bytes);
-  amount("data_node_handoff_queues", "Number of those queues.", &Workload::handoff_queues);
-  const auto age = [&](const DataNodeReport& each) {
+         &supervisor::Workload::handoff_bytes);
+  amount("data_node_handoff_queues", "Number of those queues.",
+         &supervisor::Workload::handoff_queues);
+  const auto age = [&](const supervisor::DataNodeReport& each) {
     return each.activity ? std::optional(Seconds(now - each.activity->asked_at)) : std::nullopt;
   };
   AddByNode(report, "data_node_statistics_age_seconds", "Age of the data node's last statistics.",
@@ -144,23 +151,24 @@ void AddByDatabase(std::string_view name, std::string_view help,
 }
 
 void AddDatabases(const ClusterFacts& facts, Families& to) {
-  const CensusReport& report = *facts.health.census;
-  auto counted = facts.watches_activity ? SeriesOfDatabases(report) : std::nullopt;
+  const supervisor::CensusReport& report = *facts.health.census;
+  auto counted = facts.watches_activity ? supervisor::SeriesOfDatabases(report) : std::nullopt;
   std::vector<std::pair<std::uint64_t, std::string_view>> bytes;
   std::vector<std::pair<std::uint64_t, std::string_view>> series;
-  for (const DatabaseSize& size : report.shards->databases) {
+  for (const supervisor::DatabaseSize& size : report.shards->databases) {
     const std::string& name = size.total.name;
-    if (name == kMonitorDatabaseName) continue;
+    if (name == datanode::kMonitorDatabaseName) continue;
     // Omit a metric while an owner's report is missing. Otherwise the value would seem to grow when
     // that owner returns.
     const auto all_owners_have = [&](auto report_of) {
       return std::ranges::all_of(size.total.owners, [&](NodeId id) {
-        const DataNodeReport* owner = report.Find(id);
+        const supervisor::DataNodeReport* owner = report.Find(id);
         return owner == nullptr || owner->*report_of != nullptr;
       });
     };
-    if (all_owners_have(&DataNodeReport::listing)) bytes.emplace_back(size.total.all_bytes, name);
-    if (counted && all_owners_have(&DataNodeReport::activity)) {
+    if (all_owners_have(&supervisor::DataNodeReport::listing))
+      bytes.emplace_back(size.total.all_bytes, name);
+    if (counted && all_owners_have(&supervisor::DataNodeReport::activity)) {
       series.emplace_back((*counted)[name], name);
     }
   }

@@ -10,14 +10,14 @@
 #include "base/log_queue.h"
 #include "model/backups/restores.h"
 #include "model/jobs/shard_jobs.h"
-#include "server/census/census.h"
-#include "server/census/shard_notes.h"
 #include "server/membership/cluster_members.h"
 #include "server/metrics/cluster_metrics.h"
 #include "server/metrics/families.h"
-#include "server/shards/driver/job_driver.h"
-#include "server/shards/verify/verifier.h"
 #include "server/watch/deltas.h"
+#include "supervisor/census/census.h"
+#include "supervisor/census/shard_notes.h"
+#include "supervisor/jobs/driver/job_driver.h"
+#include "supervisor/verify/verifier.h"
 
 namespace almanac::server {
 namespace {
@@ -165,7 +165,8 @@ void AddDeltas(const DeltaCounters& deltas, Families& to) {
   to.Value(Number(deltas.rejected.value()), {{"reason", "rejected"}});
 }
 
-void AddJobs(const model::ShardJobs& jobs, const JobDriver& driver, WallTime now, Families& to) {
+void AddJobs(const model::ShardJobs& jobs, const supervisor::JobDriver& driver, WallTime now,
+             Families& to) {
   using enum model::JobState;
   to.Begin("jobs", "Shard jobs, active or in the history, by state.", MetricType::Gauge);
   for (const auto state : {kRunning, kPaused, kCancelling, kDone, kFailed, kCancelled}) {
@@ -184,7 +185,7 @@ void AddJobs(const model::ShardJobs& jobs, const JobDriver& driver, WallTime now
            Seconds(Duration(now.unix_nanos - oldest)));
 }
 
-void AddJobWork(JobMeasurements work, Families& to) {
+void AddJobWork(supervisor::JobMeasurements work, Families& to) {
   to.Counter("job_read_bytes_total", "Shard files that jobs have read.", work.bytes_read);
   to.Counter("job_uploaded_bytes_total", "Shard files that jobs have sent.", work.bytes_uploaded);
   to.Counter("job_written_values_total", "Values that merges have written.", work.values_written);
@@ -197,11 +198,11 @@ void AddJobWork(JobMeasurements work, Families& to) {
     }
   };
   by_step("job_steps_total", "Steps that tasks have completed.",
-          [](const JobMeasurements::Step& step) { return Number(step.completed); });
+          [](const supervisor::JobMeasurements::Step& step) { return Number(step.completed); });
   by_step("job_step_seconds_total", "Duration of the completed steps, waits included.",
-          [](const JobMeasurements::Step& step) { return Seconds(step.time); });
+          [](const supervisor::JobMeasurements::Step& step) { return Seconds(step.time); });
   by_step("job_retries_total", "Attempts after which a task had to wait and retry.",
-          [](const JobMeasurements::Step& step) { return Number(step.retries); });
+          [](const supervisor::JobMeasurements::Step& step) { return Number(step.retries); });
 }
 
 void AddRequests(const MetricsSources& from, Families& to) {
@@ -227,12 +228,13 @@ void AddRequests(const MetricsSources& from, Families& to) {
   }
 }
 
-void AddVerification(const Verifier& verifier, const model::Cluster& cluster, Families& to) {
+void AddVerification(const supervisor::Verifier& verifier, const model::Cluster& cluster,
+                     Families& to) {
   to.Counter("verify_read_bytes_total", "Shard files that verification has read.",
              verifier.bytes_read());
   to.Gauge("shards_lost", "Shards whose files are gone from every owner.",
-           static_cast<double>(LostShards(cluster).size()));
-  const std::optional<VerificationBacklog> backlog = verifier.backlog();
+           static_cast<double>(supervisor::LostShards(cluster).size()));
+  const std::optional<supervisor::VerificationBacklog> backlog = verifier.backlog();
   if (!backlog) return;
   using Fractional = std::chrono::duration<double>;
   to.Gauge("verify_backlog_shards", "Shards that wait for a comparison.",

@@ -21,11 +21,13 @@
 #include "server/watch/watch_hub.h"
 #include "store/store.h"
 
-namespace almanac::server {
-
+namespace almanac::supervisor {
 class Census;
 class JobDriver;
 class Verifier;
+}  // namespace almanac::supervisor
+
+namespace almanac::server {
 
 /// Where the numbers come from; borrowed.
 struct MetricsSources {
@@ -33,9 +35,9 @@ struct MetricsSources {
   const Member& member;
   const WatchHub& hub;
   const AnnouncementTable& announcements;
-  const Census& census;
-  const JobDriver& jobs;
-  const Verifier& verifier;
+  const supervisor::Census& census;
+  const supervisor::JobDriver& jobs;
+  const supervisor::Verifier& verifier;
   HealthSources health;
   const consensus::Measurements& consensus;
   const RequestCounters& requests;

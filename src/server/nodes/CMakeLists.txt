@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(server_nodes SOURCES data_nodes.cc
-  DEPS almanac_server_membership almanac_server_orders
+  DEPS almanac_server_membership almanac_supervisor_orders
   PRIVATE_DEPS almanac_http_json)
 
 almanac_test(data_nodes_test PROGRAM server_tests

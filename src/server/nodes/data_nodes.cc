@@ -137,11 +137,12 @@ Status DataNodes::Unregister(const model::Node& node, const model::Origin& origi
   return {};
 }
 
-Result<Completion> DataNodes::Remove(const std::string& address, Force force,
-                                     const model::Origin& origin) {
+Result<supervisor::Completion> DataNodes::Remove(const std::string& address,
+                                                 supervisor::Force force,
+                                                 const model::Origin& origin) {
   const auto node = FindByTcpAddress(address);
   if (!node) return Fail(ErrorCode::kNotFound, "node not found: " + address);
-  if (force == Force::kYes) {
+  if (force == supervisor::Force::kYes) {
     auto adopted = env_.shards.AdoptSpareCopies(*node, origin);
     if (!adopted) return adopted;
     if (const Status out = Unregister(*node, origin); !out) return tl::unexpected(out.error());
@@ -154,15 +155,16 @@ Result<Completion> DataNodes::Remove(const std::string& address, Force force,
   const auto why_keep = env_.shards.CheckDeparted(*node, *evacuation);
   if (!why_keep) return tl::unexpected(why_keep.error());
   if (!why_keep->empty()) {
-    return Completion{"the files of " + address + " were left in place: " + *why_keep +
-                      "; stop the node, and rescue what you need before you clear its directories"};
+    return supervisor::Completion{
+        "the files of " + address + " were left in place: " + *why_keep +
+        "; stop the node, and rescue what you need before you clear its directories"};
   }
   PurgeHandoffTo(node->id);
   if (const Status left = env_.rpc.LeaveCluster(address); !left) {
     return tl::unexpected(left.error());
   }
   AttachIfAddedMeanwhile(address);
-  return Completion{};
+  return supervisor::Completion{};
 }
 
 // On whichever server: then the node has joined first, and left by this removal.

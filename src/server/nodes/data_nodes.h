@@ -19,8 +19,8 @@
 #include "datanode/data_node_status.h"
 #include "model/node.h"
 #include "server/membership/member.h"
-#include "server/shards/orders/shard_moves.h"
 #include "store/store.h"
+#include "supervisor/jobs/orders/shard_moves.h"
 
 namespace almanac::server {
 
@@ -30,7 +30,7 @@ struct DataNodesEnvironment {
   Member& member;
   datanode::DataNodeRpc& rpc;
   datanode::DataNodeProbe& probe;
-  ShardMoves& shards;
+  supervisor::ShardMoves& shards;
   WorkerPool& pool;  ///< For calls whose outcome nobody waits for.
   const Clock& clock;
 };
@@ -55,8 +55,9 @@ class DataNodes {
   /// leave, which wipes it. A node whose disk may hold points that exist nowhere else is not told,
   /// and the warning says so. With force, only the metadata changes and the queues for the node are
   /// dropped. kNotFound; kPrecondition if points would be lost (decision 0020). On the leader.
-  [[nodiscard]] Result<Completion> Remove(const std::string& address, Force force,
-                                          const model::Origin& origin = {});
+  [[nodiscard]] Result<supervisor::Completion> Remove(const std::string& address,
+                                                      supervisor::Force force,
+                                                      const model::Origin& origin = {});
 
   /// Whether Update() would be refused; changes nothing, on any server.
   [[nodiscard]] Result<datanode::DataNodeStatus> CheckUpdate(const std::string& old_address,

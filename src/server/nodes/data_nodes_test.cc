@@ -79,15 +79,15 @@ class DataNodesTest : public GroupOfThree {
     Must(actions->Execute(model::CreateDataNode{"d2:8086", "d2:8088"}));
   }
 
-  PlayedDataCluster played{store};
-  PlayedDataNodes& node = played.nodes;
+  supervisor::PlayedDataCluster played{store};
+  supervisor::PlayedDataNodes& node = played.nodes;
   PlayedProbe probe;
   DataNodes nodes{{store, *member, node, probe, played.moves, pool, clock}};
 };
 
 TEST_F(DataNodesTest, OneThatHasNotHeardOfItsRemovalIsAskedAgain) {
   const auto former = Register();
-  ASSERT_TRUE(nodes.Remove(kNode, Force::kYes));
+  ASSERT_TRUE(nodes.Remove(kNode, supervisor::Force::kYes));
   // Its copy of the metadata lists it still, so that it sees nothing to do.
   node.on_join = [&] { return node.joins < 2 ? former : Register(); };
   const auto added = nodes.Add(kNode);
@@ -98,7 +98,7 @@ TEST_F(DataNodesTest, OneThatHasNotHeardOfItsRemovalIsAskedAgain) {
 
 TEST_F(DataNodesTest, WhoIsNotListedInTheEndWasNotAdded) {
   const auto former = Register();
-  ASSERT_TRUE(nodes.Remove(kNode, Force::kYes));
+  ASSERT_TRUE(nodes.Remove(kNode, supervisor::Force::kYes));
   node.on_join = [&] { return former; };
   const auto added = nodes.Add(kNode);
   ASSERT_FALSE(added);
@@ -108,7 +108,7 @@ TEST_F(DataNodesTest, WhoIsNotListedInTheEndWasNotAdded) {
 TEST_F(DataNodesTest, ARemovalWhoseOutcomeWasUnknownIsFinished) {
   Must(Register());
   raft().FallAt(1, Fall::kAfter);
-  const auto removed = nodes.Remove(kNode, Force::kNo);
+  const auto removed = nodes.Remove(kNode, supervisor::Force::kNo);
   EXPECT_TRUE(removed) << removed.error().message;
   EXPECT_EQ(node.leaves, 1);
 }
@@ -116,7 +116,7 @@ TEST_F(DataNodesTest, ARemovalWhoseOutcomeWasUnknownIsFinished) {
 TEST_F(DataNodesTest, ARemovalThatDidNotHappenIsAnError) {
   Must(Register());
   raft().FallAt(1, Fall::kBefore);
-  EXPECT_FALSE(nodes.Remove(kNode, Force::kNo));
+  EXPECT_FALSE(nodes.Remove(kNode, supervisor::Force::kNo));
   EXPECT_EQ(node.leaves, 0);
   EXPECT_TRUE(nodes.FindByTcpAddress(kNode));
 }
@@ -126,7 +126,7 @@ TEST_F(DataNodesTest, AStopDoesNotWaitForTheOutcomeOfARemoval) {
   const StoppingClock stopping(*member, raft());
   DataNodes hurried{{store, *member, node, probe, played.moves, pool, stopping}};
   raft().FallAt(1, Fall::kBefore);
-  EXPECT_FALSE(hurried.Remove(kNode, Force::kNo));
+  EXPECT_FALSE(hurried.Remove(kNode, supervisor::Force::kNo));
   EXPECT_TRUE(member->is_stopping());
   EXPECT_LE(stopping.looks, 1);
 }
@@ -140,7 +140,7 @@ TEST_F(DataNodesTest, WhoFellMeanwhileSpeaksOfNoLastCopies) {
     raft().SetSuccessor(RaftId(2));
     raft().TransferLeadership(RaftId(2), [](const Status&) {});
   };
-  const auto removed = nodes.Remove(kNode, Force::kNo);
+  const auto removed = nodes.Remove(kNode, supervisor::Force::kNo);
   ASSERT_FALSE(removed);
   EXPECT_EQ(removed.error().code, ErrorCode::kNotLeader) << removed.error().message;
 }
@@ -151,7 +151,7 @@ TEST_F(DataNodesTest, PointsWrittenDuringARemovalStayOnTheDisk) {
   node.on_list = [&](const std::string&) {
     if (!nodes.FindByTcpAddress(kNode)) node.disks[kNode][ShardId(1)] = {1};
   };
-  const auto removed = nodes.Remove(kNode, Force::kNo);
+  const auto removed = nodes.Remove(kNode, supervisor::Force::kNo);
   ASSERT_FALSE(removed);
   EXPECT_NE(removed.error().message.find("keeps its data"), std::string::npos)
       << removed.error().message;
@@ -161,7 +161,7 @@ TEST_F(DataNodesTest, PointsWrittenDuringARemovalStayOnTheDisk) {
 TEST_F(DataNodesTest, AnUnlistedCopyKeepsTheFilesAndTheGroup) {
   Must(Register());
   MakeShardOnNode();
-  const auto removed = nodes.Remove(kNode, Force::kNo);
+  const auto removed = nodes.Remove(kNode, supervisor::Force::kNo);
   ASSERT_TRUE(removed) << removed.error().message;
   EXPECT_NE(removed->warning.find("were left in place: its copy of shard 1"), std::string::npos);
   EXPECT_EQ(node.leaves, 0);
@@ -171,7 +171,7 @@ TEST_F(DataNodesTest, AnUnlistedCopyKeepsTheFilesAndTheGroup) {
 TEST_F(DataNodesTest, AShardThatTheMetadataLacksKeepsTheFiles) {
   Must(Register());
   node.disks[kNode][ShardId(77)] = {1};
-  ASSERT_TRUE(nodes.Remove(kNode, Force::kNo));
+  ASSERT_TRUE(nodes.Remove(kNode, supervisor::Force::kNo));
   EXPECT_EQ(node.leaves, 0);
 }
 
@@ -179,7 +179,7 @@ TEST_F(DataNodesTest, HiddenHandoffQueuesKeepTheFiles) {
   Must(Register());
   MakeShardOnNode();
   node.queues["d2:8086"] = {datanode::HandoffQueues::State::kHidden, {}, "HTTP 401"};
-  const auto removed = nodes.Remove("d2:8088", Force::kNo);
+  const auto removed = nodes.Remove("d2:8088", supervisor::Force::kNo);
   ASSERT_TRUE(removed) << removed.error().message;
   EXPECT_NE(removed->warning.find("HTTP 401"), std::string::npos);
   EXPECT_EQ(node.leaves, 0);
@@ -224,7 +224,7 @@ TEST_F(DataNodesTest, OneThatIsAddedWhileItsRemovalEndsStays) {
   Must(Register());
   node.on_join = [&] { return dn::NodeInfo{nodes.FindByTcpAddress(kNode)->id, "d1:8086", kNode}; };
   node.on_leave = [&] { Must(Register()); };  // Just before it hears of its removal.
-  EXPECT_TRUE(nodes.Remove(kNode, Force::kNo));
+  EXPECT_TRUE(nodes.Remove(kNode, supervisor::Force::kNo));
   EXPECT_EQ(node.joins, 1) << "under its new id";
 }
 

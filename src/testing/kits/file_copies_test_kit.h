@@ -12,10 +12,10 @@
 
 #include <gtest/gtest.h>
 
-#include "server/shards/copies/file_copies.h"
+#include "supervisor/copies/file_copies.h"
 #include "testing/kits/memory_nodes_test_kit.h"
 
-namespace almanac::server::copies {
+namespace almanac::supervisor::copies {
 
 inline constexpr std::int64_t kGroupStart = -5000;
 inline constexpr std::int64_t kGroupEnd = 1'000'000;
@@ -98,4 +98,4 @@ class FileCopiesTest : public ::testing::Test {
   std::stop_source stop_;
 };
 
-}  // namespace almanac::server::copies
+}  // namespace almanac::supervisor::copies

@@ -12,7 +12,7 @@
 #include "model/jobs/copy_records.h"
 #include "testing/sim/shard_world.h"
 
-namespace almanac::server::job_test {
+namespace almanac::supervisor::job_test {
 
 using model::JobId;
 using model::JobState;
@@ -61,4 +61,4 @@ inline bool Holds(World& world, NodeId node, ShardId shard) {
   return world.node(node).copies.contains(shard);
 }
 
-}  // namespace almanac::server::job_test
+}  // namespace almanac::supervisor::job_test

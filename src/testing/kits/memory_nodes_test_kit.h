@@ -31,7 +31,7 @@
 #include "tsm/file_writer.h"
 #include "tsm/tar.h"
 
-namespace almanac::server::copies {
+namespace almanac::supervisor::copies {
 
 namespace dn = wire::data_node;
 
@@ -487,4 +487,4 @@ class MemoryNodes final : public datanode::Dialer, public http::Sender {
   std::map<std::string, MemoryNode> nodes_{};
 };
 
-}  // namespace almanac::server::copies
+}  // namespace almanac::supervisor::copies

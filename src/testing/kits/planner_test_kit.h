@@ -15,9 +15,9 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "server/placement/planner.h"
+#include "supervisor/placement/planner.h"
 
-namespace almanac::server::placement {
+namespace almanac::supervisor::placement {
 
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -139,4 +139,4 @@ inline Layout TightLayout(std::uint64_t seed) {
 
 inline constexpr std::uint64_t kLayouts = 500;
 
-}  // namespace almanac::server::placement
+}  // namespace almanac::supervisor::placement

@@ -12,13 +12,12 @@
 #include <set>
 #include <string>
 
-#include "server/announcements/announcement_table.h"
-#include "server/census/census.h"
-#include "server/fitness/standing.h"
-#include "server/shards/copies/shard_copies.h"
-#include "server/shards/orders/shard_moves.h"
+#include "supervisor/census/census.h"
+#include "supervisor/copies/shard_copies.h"
+#include "supervisor/fitness/standing.h"
+#include "supervisor/jobs/orders/shard_moves.h"
 
-namespace almanac::server {
+namespace almanac::supervisor {
 
 /// A point is a number, and takes one byte. Set the fields only while no call is running.
 class PlayedDataNodes final : public datanode::DataNodeRpc,
@@ -116,7 +115,7 @@ class PlayedDataNodes final : public datanode::DataNodeRpc,
 struct PlayedDataCluster {
   explicit PlayedDataCluster(store::Store& store)
       : observer(clock, nodes, [&store] { return AddressesOfDataNodes(*store.view()->cluster); }),
-        census({store, announcements, observer,
+        census({store, [](const std::string& /*address*/) { return Announced(); }, observer,
                 [this](const std::string& address) {
                   return datanode::PingResult{
                       nodes.Ping(address).map([] { return datanode::Pong(); })};
@@ -135,11 +134,9 @@ struct PlayedDataCluster {
 
   const SystemClock clock;  ///< Other threads are waited for.
   PlayedDataNodes nodes;
-  AnnouncementTable announcements{"m:8089", std::chrono::seconds(30), clock,
-                                  [] { return AnnouncementTable::Addresses(); }};
   datanode::NodeObserver observer;
   Census census;
   ShardMoves moves;
 };
 
-}  // namespace almanac::server
+}  // namespace almanac::supervisor

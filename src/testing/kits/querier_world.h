@@ -89,7 +89,7 @@ class QuerierWorld {
   /// The mark ends first, and the census notices the node only after it has begun to serve reads.
   void Return(NodeId id) {
     QuerierNode& seen = facts.nodes[id];
-    ProcessStart start = seen.presence.start;
+    supervisor::ProcessStart start = seen.presence.start;
     if (std::exchange(nodes_[id].has_stopped, false)) start = {now_, wall().unix_nanos};
     seen.is_in_maintenance = false;
     nodes_[id].asks = nodes_[id].lacks_points = true;

@@ -12,8 +12,14 @@
 #include "server/health/cluster_status.h"
 #include "testing/kits/job_test_kit.h"
 
-namespace almanac::server::job_test {
+namespace almanac::supervisor::job_test {
 
+using server::ClusterFacts;
+using server::ClusterStatus;
+using server::HealthFacts;
+using server::HealthReason;
+using server::Member;
+using server::Severity;
 using std::chrono::milliseconds;
 using std::chrono::minutes;
 
@@ -25,7 +31,7 @@ inline ClusterFacts FactsOf(World& world) {
   facts.watches_activity = true;
   facts.cluster = facts.health.census->cluster;
   facts.health.has_started = true;
-  facts.health.state = NodeState::kMember;
+  facts.health.state = store::NodeState::kMember;
   facts.health.readability = Member::Readability::kFresh;
   facts.health.leader_http = "meta";
   facts.health.raft.emplace().leadership = {consensus::Role::kLeader, Term(1), RaftId(1), true};
@@ -59,4 +65,4 @@ inline void WriteFor(World& world, ShardId shard, Duration time,
   }
 }
 
-}  // namespace almanac::server::job_test
+}  // namespace almanac::supervisor::job_test

@@ -9,8 +9,8 @@ set_source_files_properties(fiber.cc PROPERTIES COMPILE_OPTIONS -U_FORTIFY_SOURC
 almanac_library(sim SOURCES ${sim_sources} DEPS almanac_raft)
 # What only simulated processes need.
 almanac_library(sim_http SOURCES http.cc DEPS almanac_sim almanac_http_client)
-almanac_library(sim_shards SOURCES shard_world.cc sim_data_node.cc DEPS almanac_sim almanac_server_shards almanac_server_verify)
-almanac_library(sim_jobs SOURCES job_checker.cc job_scenario.cc sim_disks.cc DEPS almanac_server_orders almanac_sim_shards)
+almanac_library(sim_shards SOURCES shard_world.cc sim_data_node.cc DEPS almanac_sim almanac_supervisor_jobs almanac_supervisor_verify)
+almanac_library(sim_jobs SOURCES job_checker.cc job_scenario.cc sim_disks.cc DEPS almanac_supervisor_orders almanac_sim_shards)
 if(ALMANAC_TESTS)
   # The same simulator over the adapter whose guards can be switched off.
   almanac_library(sim_guard_switches SOURCES ${sim_sources} DEPS almanac_raft_guard_switches)

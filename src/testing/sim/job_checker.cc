@@ -9,8 +9,8 @@
 #include "model/jobs/copy_records.h"
 #include "model/lookups.h"
 #include "model/placement/placement.h"
-#include "server/census/shard_notes.h"
-#include "server/fitness/judge.h"
+#include "supervisor/census/shard_notes.h"
+#include "supervisor/fitness/judge.h"
 
 namespace almanac::testing::sim {
 namespace {
@@ -103,7 +103,7 @@ bool JobChecker::IsEmptiedWithoutSoundCopy(const model::Cluster& cluster, ShardI
 }
 
 bool JobChecker::IsUnrecorded(NodeId node) const {
-  return world_.node(node).marker != server::RecordedEpoch(world_.cluster(), node);
+  return world_.node(node).marker != supervisor::RecordedEpoch(world_.cluster(), node);
 }
 
 bool JobChecker::HasJustStarted(NodeId node) const {
@@ -174,7 +174,7 @@ void JobChecker::CheckLifting(const model::Cluster& before, const model::Command
   if (IsUnrecorded(node)) return;  // Its record will mark the copy again.
   // The copy's own disk has returned, or the operator has accepted the copy as it is.
   const bool needs_proof = !std::holds_alternative<model::RecordDisk>(command) &&
-                           !server::IsGivenUp(world_.cluster(), shard);
+                           !supervisor::IsGivenUp(world_.cluster(), shard);
   bool is_proven =
       !IsOld(shard, node) || HasConsent(before, shard, node) || shards.at(shard).settled.empty();
   for (const model::ShardOwner& owner : *model::FindShard(before, shard).owners) {
@@ -207,7 +207,7 @@ void JobChecker::OnTransfer(ShardId shard, NodeId source, const SimCopy& copy,
 void JobChecker::OnRemove(ShardId shard, NodeId node) {
   const model::ShardView view = model::FindShard(world_.cluster(), shard);
   const std::vector<NodeId> owners = world_.Owners(shard);
-  if (!view || !view.is_live || server::IsGivenUp(world_.cluster(), shard)) return;
+  if (!view || !view.is_live || supervisor::IsGivenUp(world_.cluster(), shard)) return;
   // An interrupted upload is removed at once, because no node can read it and it may fill the disk.
   const model::CopyRecord* record = model::CopyRecordsOf(world_.cluster()).Find(shard, node);
   if (record != nullptr && record->origin == model::CopyOrigin::kUnfinished &&
@@ -230,14 +230,14 @@ void JobChecker::OnRemove(ShardId shard, NodeId node) {
 void JobChecker::CheckValues() {
   const model::Cluster& cluster = world_.cluster();
   const auto census = world_.TakeCensus();
-  const server::fitness::Judge judge(*census);
+  const supervisor::fitness::Judge judge(*census);
   for (const auto& [shard, history] : shards) {
     if (history.is_loss_known || IsEmptiedWithoutSoundCopy(cluster, shard)) continue;
-    for (const server::fitness::JudgedCopy& copy : judge.OfShard(shard).copies) {
+    for (const supervisor::fitness::JudgedCopy& copy : judge.OfShard(shard).copies) {
       const NodeId owner = copy.id();
       // A mark protects queries only if the judge bars the copy.
       const bool is_barred = model::DisksOf(cluster).IsDisplaced(shard, owner) &&
-                             !IsFit(copy.conditions, server::fitness::Purpose::kRead);
+                             !IsFit(copy.conditions, supervisor::fitness::Purpose::kRead);
       if (is_barred || IsUnrecorded(owner)) continue;
       const SimDataNode& node = world_.node(owner);
       for (const std::uint64_t point : PointsOf(node, shard)) {

@@ -14,7 +14,7 @@
 
 #include "base/log.h"
 #include "model/conditions/evidence.h"
-#include "server/fitness/judge.h"
+#include "supervisor/fitness/judge.h"
 #include "testing/kits/job_test_kit.h"
 #include "testing/sim/job_scenario.h"
 #include "testing/sim/sim_disks.h"
@@ -81,10 +81,10 @@ TEST(JobFaults, NoJobActsOnEvidenceFromAnotherDisk) {
 }
 
 using model::DiskKind;
-using server::job_test::InWorld;
-using server::job_test::kA;
-using server::job_test::kB;
-using server::job_test::kC;
+using supervisor::job_test::InWorld;
+using supervisor::job_test::kA;
+using supervisor::job_test::kB;
+using supervisor::job_test::kC;
 
 void RestartOn(ShardWorld& world, SimDisks& disks, NodeId node, DiskKind kind) {
   disks.Restart(node, kind, Duration());
@@ -137,10 +137,10 @@ TEST(Evidence, AnOrdinaryRestartCostsNoFinishedCopy) {
       world.comparison_time = std::chrono::seconds(1);
       bool is_uploaded = false;
       world.on_uploaded = [&] { is_uploaded = true; };
-      const model::JobId job = server::job_test::StartMove(world, world.AddShard({kA}, 5));
+      const model::JobId job = supervisor::job_test::StartMove(world, world.AddShard({kA}, 5));
       for (int i = 0; i < 1000 && !is_uploaded; ++i) world.RunFor(std::chrono::milliseconds(50));
       RestartOn(world, disks, node, DiskKind::kSame);
-      EXPECT_EQ(server::job_test::ResultOf(world, job), model::TaskResult::kDone);
+      EXPECT_EQ(supervisor::job_test::ResultOf(world, job), model::TaskResult::kDone);
       EXPECT_EQ(world.uploads, 1U);
     });
   }
@@ -157,13 +157,13 @@ TEST(Evidence, OnlyALaterRepairEndsALostLogWhateverTheClockSays) {
                                       .tasks = {{shard, model::TaskKind::kRepair}},
                                       .disks_as_of = model::DisksAsOf(world.cluster())})
               .value);
-      EXPECT_EQ(server::job_test::ResultOf(world, job), model::TaskResult::kDone);
+      EXPECT_EQ(supervisor::job_test::ResultOf(world, job), model::TaskResult::kDone);
     };
     const auto is_marked = [&] {
-      return server::fitness::Judge(*world.TakeCensus())
+      return supervisor::fitness::Judge(*world.TakeCensus())
           .OfShard(shard)
           .copies.front()
-          .conditions.Has(server::fitness::Condition::kLogLost);
+          .conditions.Has(supervisor::fitness::Condition::kLogLost);
     };
     repair();
     world.JumpClock(-std::chrono::hours(1));

@@ -13,7 +13,7 @@
 #include "testing/sim/job_checker.h"
 #include "testing/sim/sim_disks.h"
 
-namespace almanac::server::job_test {
+namespace almanac::supervisor::job_test {
 namespace {
 
 using model::DiskKind;
@@ -211,4 +211,4 @@ TEST(RemovedSource, AnUploadStaysIfTheRemainingOwnerLacksItsPoints) {
 }
 
 }  // namespace
-}  // namespace almanac::server::job_test
+}  // namespace almanac::supervisor::job_test

@@ -10,9 +10,9 @@
 
 #include "model/conditions/evidence.h"
 #include "model/lookups.h"
-#include "server/census/shard_notes.h"
-#include "server/placement/layout_of.h"
-#include "server/shards/orders/job_starter.h"
+#include "supervisor/census/shard_notes.h"
+#include "supervisor/jobs/orders/job_starter.h"
+#include "supervisor/placement/layout_of.h"
 #include "testing/sim/sim_disks.h"
 
 namespace almanac::testing::sim {
@@ -83,7 +83,7 @@ class JobScenario {
   }
 
  private:
-  using OrderKind = server::OrderKind;
+  using OrderKind = supervisor::OrderKind;
   using DiskKind = model::DiskKind;
   using Milliseconds = std::chrono::milliseconds;
   enum Fault : std::uint8_t {
@@ -225,12 +225,12 @@ class JobScenario {
     checker_.CheckValues();  // The operator's next job could hide a fault.
   }
 
-  void Order(const server::ShardOrder& order) {
+  void Order(const supervisor::ShardOrder& order) {
     const auto census = world_.TakeCensus();
     const WallTime now = world_.wall_now();
-    const auto planned = server::PlanJob(
+    const auto planned = supervisor::PlanJob(
         order, census->cluster, *census, now,
-        server::placement::LayoutOf(cluster(), *census, now, {order.shard}), nullptr);
+        supervisor::placement::LayoutOf(cluster(), *census, now, {order.shard}), nullptr);
     if (!planned) return;
     if (!planned->plan.refusals.empty()) may_be_away_from_homes_ = true;
     if (!planned->homes.databases.empty()) world_.Commit(planned->homes);
@@ -239,7 +239,7 @@ class JobScenario {
       disks_.Restart(AnyOwner(planned->tasks.front().shard), DiskKind::kOld, Duration());
       for (int i = 0; i < 12; ++i) Tick();
     }
-    model::Command start = server::StartCommandOf(order, *planned);
+    model::Command start = supervisor::StartCommandOf(order, *planned);
     if (auto* job = std::get_if<model::StartJob>(&start); job != nullptr && has_large_shards_) {
       for (model::ShardTask& task : job->tasks) task.bytes = std::uint64_t{16} << 20;
     }
@@ -319,13 +319,13 @@ class JobScenario {
       for (int i = 0; i < 1200; ++i) Tick();
     }
     const auto census = world_.TakeCensus();
-    for (const server::DataNodeReport& node : census->nodes) {
+    for (const supervisor::DataNodeReport& node : census->nodes) {
       if (node.unowned.empty()) continue;
       Order({random_.Chance(0.5) ? OrderKind::kMergeStrays : OrderKind::kDeleteStrays,
              {node.node.id}});
       Settle();
     }
-    if (random_.Chance(0.5)) world_.Commit(model::GiveUpShards{server::LostShards(cluster())});
+    if (random_.Chance(0.5)) world_.Commit(model::GiveUpShards{supervisor::LostShards(cluster())});
     Order({.kind = OrderKind::kHeal});
     Settle();
   }

@@ -9,8 +9,8 @@
 
 #include "model/apply/apply.h"
 #include "model/lookups.h"
-#include "server/census/copy_review.h"
-#include "server/fitness/standing.h"
+#include "supervisor/census/copy_review.h"
+#include "supervisor/fitness/standing.h"
 #include "testing/sim/fiber_scheduler.h"
 
 namespace almanac::testing::sim {
@@ -41,12 +41,12 @@ server::ShardsConfig SimShardsConfig() {
 
 }  // namespace
 
-class ShardWorld::Leader final : public server::JobStore {
+class ShardWorld::Leader final : public supervisor::JobStore {
  public:
   explicit Leader(ShardWorld& world)
       : world_(world),
         observer_(world.leader_clock_, world,
-                  [&world] { return server::AddressesOfDataNodes(*world.cluster_); }),
+                  [&world] { return supervisor::AddressesOfDataNodes(*world.cluster_); }),
         driver_(world.config_,
                 {*this, world, observer_, world.leader_clock_, world.random_,
                  [&world] { return world.TakeCensus(); },
@@ -59,8 +59,8 @@ class ShardWorld::Leader final : public server::JobStore {
                                     return world.RefreshActivity(not_before);
                                   }}) {}
 
-  server::JobDriver& driver() { return driver_; }
-  server::Verifier& verifier() { return verifier_; }
+  supervisor::JobDriver& driver() { return driver_; }
+  supervisor::Verifier& verifier() { return verifier_; }
   [[nodiscard]] Instant elected_at() const { return term_->began_at(); }
   void Stop() {
     term_->End();
@@ -99,7 +99,7 @@ class ShardWorld::Leader final : public server::JobStore {
   [[nodiscard]] bool KnowsDiskOf(NodeId id) const {
     const SimDataNode& data_node = world_.node(id);
     return data_node.is_identified &&
-           (data_node.marker == 0 || data_node.marker == server::RecordedEpoch(*cluster(), id));
+           (data_node.marker == 0 || data_node.marker == supervisor::RecordedEpoch(*cluster(), id));
   }
 
   ShardWorld& world_;
@@ -108,8 +108,8 @@ class ShardWorld::Leader final : public server::JobStore {
   datanode::NodeObserver observer_;
   const std::shared_ptr<store::LeaderTerm> term_ =
       std::make_shared<store::LeaderTerm>(world_.now());
-  server::JobDriver driver_;
-  server::Verifier verifier_;
+  supervisor::JobDriver driver_;
+  supervisor::Verifier verifier_;
 };
 
 ShardWorld::ShardWorld(EventQueue& queue, std::uint64_t seed, std::uint64_t nodes,
@@ -132,7 +132,7 @@ void ShardWorld::Stop() {
   for (const auto& leader : leaders_) leader->Stop();
 }
 
-server::JobDriver& ShardWorld::driver() { return leaders_.back()->driver(); }
+supervisor::JobDriver& ShardWorld::driver() { return leaders_.back()->driver(); }
 
 std::vector<NodeId> ShardWorld::Owners(ShardId shard) const { return OwnersIn(*cluster_, shard); }
 
@@ -250,7 +250,7 @@ void ShardWorld::ChangeLeader() {
   leaders_.push_back(std::make_unique<Leader>(*this));
 }
 
-server::Verifier& ShardWorld::verifier() { return leaders_.back()->verifier(); }
+supervisor::Verifier& ShardWorld::verifier() { return leaders_.back()->verifier(); }
 
 void ShardWorld::Verify(bool repairs, std::optional<Duration> interval) {
   config_.verify_interval = interval;
@@ -259,33 +259,34 @@ void ShardWorld::Verify(bool repairs, std::optional<Duration> interval) {
   ChangeLeader();
 }
 
-std::shared_ptr<const server::CensusReport> ShardWorld::TakeCensus() {
-  return RefreshActivity(now() - server::kActivityInterval);
+std::shared_ptr<const supervisor::CensusReport> ShardWorld::TakeCensus() {
+  return RefreshActivity(now() - supervisor::kActivityInterval);
 }
 
-std::shared_ptr<const server::CensusReport> ShardWorld::RefreshActivity(Instant not_before) {
-  server::CensusReport report{cluster_, {}, nullptr};
+std::shared_ptr<const supervisor::CensusReport> ShardWorld::RefreshActivity(Instant not_before) {
+  supervisor::CensusReport report{cluster_, {}, nullptr};
   report.leads_since = leaders_.back()->elected_at();
   for (const model::Node& registered : cluster_->public_state().data_nodes->nodes) {
     const SimDataNode& data_node = node(registered.id);
-    const server::DataNodeReport* before = census_ ? census_->Find(registered.id) : nullptr;
-    server::DataNodeReport& seen = report.nodes.emplace_back();
+    const supervisor::DataNodeReport* before = census_ ? census_->Find(registered.id) : nullptr;
+    supervisor::DataNodeReport& seen = report.nodes.emplace_back();
     if (before != nullptr) seen.listing = before->listing;
     seen.node = registered;
-    seen.state = data_node.is_up ? server::DataNodeState::kUp : server::DataNodeState::kDown;
+    seen.state =
+        data_node.is_up ? supervisor::DataNodeState::kUp : supervisor::DataNodeState::kDown;
     seen.last_contact = clock_.WallNow();
     seen.presence.returned_at = data_node.returned_at;
     if (!data_node.is_up) continue;
-    server::ShardListing listing{{}, 0, now(), cluster_};
+    supervisor::ShardListing listing{{}, 0, now(), cluster_};
     listing.Fill(registered.id, HeldBy(registered.id, data_node), seen.listing.get(), now());
-    seen.listing = std::make_shared<const server::ShardListing>(std::move(listing));
+    seen.listing = std::make_shared<const supervisor::ShardListing>(std::move(listing));
     if (data_node.marker != 0)
-      seen.unowned = server::FindUnownedCopies(*cluster_, registered.id, *seen.listing);
+      seen.unowned = supervisor::FindUnownedCopies(*cluster_, registered.id, *seen.listing);
   }
   if (counted_at_ < not_before) {
     counted_at_ = now();
-    for (const server::DataNodeReport& seen : report.nodes) {
-      if (seen.state == server::DataNodeState::kDown) continue;
+    for (const supervisor::DataNodeReport& seen : report.nodes) {
+      if (seen.state == supervisor::DataNodeState::kDown) continue;
       const datanode::NodeStatistics statistics = StatisticsOf(node(seen.node.id), clock_);
       const bool is_new = trackers_[seen.node.id].NoteStatistics(now(), statistics);
       activity_.Observe(seen.node.id, statistics, {now(), wall_now(), wall_now(), is_new}, report);
@@ -293,10 +294,11 @@ std::shared_ptr<const server::CensusReport> ShardWorld::RefreshActivity(Instant 
   }
   activity_.Fill(&report);
   report.taken_at_wall = wall_now();
-  review_ = report.review = std::make_shared<const server::CopyReview>(
-      ReviewCopies(review_ ? *review_ : server::CopyReview(), report));
-  report.shards = std::make_shared<server::ShardTally>(server::fitness::TallyShards(report));
-  census_ = std::make_shared<const server::CensusReport>(std::move(report));
+  review_ = report.review = std::make_shared<const supervisor::CopyReview>(
+      ReviewCopies(review_ ? *review_ : supervisor::CopyReview(), report));
+  report.shards =
+      std::make_shared<supervisor::ShardTally>(supervisor::fitness::TallyShards(report));
+  census_ = std::make_shared<const supervisor::CensusReport>(std::move(report));
   return census_;
 }
 
@@ -354,13 +356,13 @@ Result<datanode::HeldShards> ShardWorld::List(const std::string& node, Duration,
   return HeldBy(NodeAt(node), *target);
 }
 
-server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
-                                              const server::copies::MergeOptions& options,
-                                              server::copies::Progress& progress,
-                                              std::stop_token stop) {
-  using enum server::copies::Outcome;
+supervisor::copies::MergeReport ShardWorld::Merge(const supervisor::copies::Pair& pair,
+                                                  const supervisor::copies::MergeOptions& options,
+                                                  supervisor::copies::Progress& progress,
+                                                  std::stop_token stop) {
+  using enum supervisor::copies::Outcome;
   const ShardId shard = pair.shard.id;
-  if (options.mode == server::copies::Mode::kCompare) ++comparisons;
+  if (options.mode == supervisor::copies::Mode::kCompare) ++comparisons;
   if (unmergeable.contains(shard)) return {kRefused, "a damaged file"};
   Wait(shard == large_shard ? kGrace : comparison_time, stop);
   SimDataNode* source = Reach(pair.source, stop);
@@ -375,13 +377,13 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   const SimCopy theirs = target->copies.contains(shard) ? target->copies.at(shard) : SimCopy();
   if (theirs.is_unflushed) return {kDestinationUnflushed, pair.destination + " cannot flush"};
   for (SimDataNode* read : {source, target}) {
-    if (options.mode == server::copies::Mode::kTail) break;  // It reads only the flushes.
+    if (options.mode == supervisor::copies::Mode::kTail) break;  // It reads only the flushes.
     const std::uint64_t version = ++last_number_;
     if (!read->copies.contains(shard)) continue;
     slow.CompactDuringRead(read->copies.at(shard), version, progress, clock_, random_, stop);
   }
   PointSet lacking = Without(ours.points, theirs.points);
-  server::copies::MergeReport report{.outcome = kDone, .missing = lacking.size()};
+  supervisor::copies::MergeReport report{.outcome = kDone, .missing = lacking.size()};
   report.is_explained = options.explains_missing && Without(lacking, theirs.deleted).empty();
   report.source_version = std::to_string(ours.version);
   PointSet differing = DifferingPoints(ours, theirs);
@@ -390,8 +392,8 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   if (options.reads_whole && ours.points == theirs.points && differing.empty()) {
     report.equal = {{.digest = ours.version}, {.digest = theirs.version}};
   }
-  if (options.mode == server::copies::Mode::kSourceWins) lacking.merge(differing);
-  if (options.mode == server::copies::Mode::kCompare || lacking.empty()) return report;
+  if (options.mode == supervisor::copies::Mode::kSourceWins) lacking.merge(differing);
+  if (options.mode == supervisor::copies::Mode::kCompare || lacking.empty()) return report;
   if (lacking.size() > merged_values_max) return {kNeedsUpload, "partial write"};
   if (options.missing_max > 0 && lacking.size() > large_gap) return {kNeedsUpload, "a large gap"};
   if (slow.value_time > Duration()) {
@@ -417,11 +419,10 @@ server::copies::MergeReport ShardWorld::Merge(const server::copies::Pair& pair,
   return report;
 }
 
-server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair,
-                                                const server::copies::UploadOptions& options,
-                                                server::copies::Progress& progress,
-                                                std::stop_token stop) {
-  using enum server::copies::Outcome;
+supervisor::copies::UploadReport ShardWorld::Upload(
+    const supervisor::copies::Pair& pair, const supervisor::copies::UploadOptions& options,
+    supervisor::copies::Progress& progress, std::stop_token stop) {
+  using enum supervisor::copies::Outcome;
   const ShardId shard = pair.shard.id;
   SimDataNode* source = Reach(pair.source, stop);
   SimDataNode* target = Reach(pair.destination, stop);
@@ -459,7 +460,7 @@ server::copies::UploadReport ShardWorld::Upload(const server::copies::Pair& pair
 }
 
 Result<bool> ShardWorld::IsUnchanged(const std::string& node,
-                                     const server::copies::ShardIdentity& shard,
+                                     const supervisor::copies::ShardIdentity& shard,
                                      const std::string& version, std::stop_token stop) {
   const SimDataNode* target = Reach(node, stop);
   if (target == nullptr) return NodeIsDown();
@@ -467,12 +468,10 @@ Result<bool> ShardWorld::IsUnchanged(const std::string& node,
   return copy != target->copies.end() && std::to_string(copy->second.version) == version;
 }
 
-server::copies::IndexReport ShardWorld::CheckIndex(const std::string& node,
-                                                   const server::copies::ShardIdentity& shard,
-                                                   server::copies::IndexMode mode,
-                                                   server::copies::Progress&,
-                                                   std::stop_token stop) {
-  using enum server::copies::Outcome;
+supervisor::copies::IndexReport ShardWorld::CheckIndex(
+    const std::string& node, const supervisor::copies::ShardIdentity& shard,
+    supervisor::copies::IndexMode mode, supervisor::copies::Progress&, std::stop_token stop) {
+  using enum supervisor::copies::Outcome;
   SimDataNode* target = Reach(node, stop);
   if (target == nullptr) return {kRetry, "connection refused"};
   ++index_checks;
@@ -480,12 +479,13 @@ server::copies::IndexReport ShardWorld::CheckIndex(const std::string& node,
   if (!target->copies.contains(shard.id)) return {kSourceUnlisted, "unlisted"};
   Flush(*target, shard.id);
   SimCopy& copy = target->copies.at(shard.id);
-  if (mode == server::copies::IndexMode::kCheck) return {kDone, "", copy.unindexed};
+  if (mode == supervisor::copies::IndexMode::kCheck) return {kDone, "", copy.unindexed};
   if (copy.unindexed > 0) copy.version = ++last_number_;
   return {kDone, "", 0, std::exchange(copy.unindexed, 0)};
 }
 
-Status ShardWorld::BeginProbe(const std::string& node, const server::copies::ShardIdentity& shard,
+Status ShardWorld::BeginProbe(const std::string& node,
+                              const supervisor::copies::ShardIdentity& shard,
                               std::stop_token stop) {
   SimDataNode* target = Reach(node, stop);
   if (target == nullptr) return NodeIsDown();

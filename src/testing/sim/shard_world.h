@@ -18,9 +18,9 @@
 #include <vector>
 
 #include "base/random.h"
-#include "server/census/activity_watch.h"
-#include "server/shards/driver/job_driver.h"
-#include "server/shards/verify/verifier.h"
+#include "supervisor/census/activity_watch.h"
+#include "supervisor/jobs/driver/job_driver.h"
+#include "supervisor/verify/verifier.h"
 #include "testing/sim/event_queue.h"
 #include "testing/sim/sim_data_node.h"
 #include "testing/sim/slow_merges.h"
@@ -41,7 +41,7 @@ class WorldObserver {
 };
 
 /// Has the data nodes 1 to `nodes` at the addresses "1", "2" and so on, and one leader.
-class ShardWorld final : public server::copies::ShardCopies, public datanode::NodeCalls {
+class ShardWorld final : public supervisor::copies::ShardCopies, public datanode::NodeCalls {
  public:
   /// Longer than any simulated write takes, and than a deposed leader stays unaware.
   static constexpr Duration kGrace = std::chrono::seconds(2);
@@ -54,9 +54,9 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   [[nodiscard]] const model::Cluster& cluster() const { return *cluster_; }
   [[nodiscard]] std::map<NodeId, SimDataNode>& nodes() { return nodes_; }
   [[nodiscard]] SimDataNode& node(NodeId id) { return nodes_.at(id); }
-  [[nodiscard]] server::JobDriver& driver();
+  [[nodiscard]] supervisor::JobDriver& driver();
   /// Of the current leader. It runs only after Verify().
-  [[nodiscard]] server::Verifier& verifier();
+  [[nodiscard]] supervisor::Verifier& verifier();
   [[nodiscard]] Random& random() { return random_; }
   [[nodiscard]] Instant now() const { return clock_.Now(); }
   [[nodiscard]] WallTime wall_now() const { return leader_clock_.WallNow(); }
@@ -79,9 +79,9 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   /// Turns verification on, with a new leader. With an interval of 0, it only keeps the notes.
   void Verify(bool repairs, std::optional<Duration> interval = std::nullopt);
   /// What a round of the census would report now.
-  [[nodiscard]] std::shared_ptr<const server::CensusReport> TakeCensus();
+  [[nodiscard]] std::shared_ptr<const supervisor::CensusReport> TakeCensus();
   /// The same, with statistics from after `not_before`.
-  [[nodiscard]] std::shared_ptr<const server::CensusReport> RefreshActivity(Instant not_before);
+  [[nodiscard]] std::shared_ptr<const supervisor::CensusReport> RefreshActivity(Instant not_before);
   /// Ends the workers of all leaders.
   void Stop();
   /// Acknowledged points that an owner lacks, summed over the owners of all shards.
@@ -115,7 +115,7 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   Duration upload_time_min{};
   SlowMerges slow;
   /// Runs in the middle of each upload, which continues if it returns kDone.
-  std::function<server::copies::Outcome(server::copies::Progress&)> during_upload;
+  std::function<supervisor::copies::Outcome(supervisor::copies::Progress&)> during_upload;
 
   Result<bool> KnowsDatabase(const std::string& node, const std::string& database,
                              std::stop_token stop) override;
@@ -124,22 +124,22 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   Result<datanode::HeldShards> List(const std::string& node, Duration patience,
                                     const std::stop_token& stop) override;
   std::unique_ptr<datanode::Connection> Connect(const std::string& address) override;
-  server::copies::MergeReport Merge(const server::copies::Pair& pair,
-                                    const server::copies::MergeOptions& options,
-                                    server::copies::Progress& progress,
-                                    std::stop_token stop) override;
-  server::copies::UploadReport Upload(const server::copies::Pair& pair,
-                                      const server::copies::UploadOptions& options,
-                                      server::copies::Progress& progress,
-                                      std::stop_token stop) override;
-  Result<bool> IsUnchanged(const std::string& node, const server::copies::ShardIdentity& shard,
+  supervisor::copies::MergeReport Merge(const supervisor::copies::Pair& pair,
+                                        const supervisor::copies::MergeOptions& options,
+                                        supervisor::copies::Progress& progress,
+                                        std::stop_token stop) override;
+  supervisor::copies::UploadReport Upload(const supervisor::copies::Pair& pair,
+                                          const supervisor::copies::UploadOptions& options,
+                                          supervisor::copies::Progress& progress,
+                                          std::stop_token stop) override;
+  Result<bool> IsUnchanged(const std::string& node, const supervisor::copies::ShardIdentity& shard,
                            const std::string& version, std::stop_token stop) override;
-  server::copies::IndexReport CheckIndex(const std::string& node,
-                                         const server::copies::ShardIdentity& shard,
-                                         server::copies::IndexMode mode,
-                                         server::copies::Progress& progress,
-                                         std::stop_token stop) override;
-  Status BeginProbe(const std::string& node, const server::copies::ShardIdentity& shard,
+  supervisor::copies::IndexReport CheckIndex(const std::string& node,
+                                             const supervisor::copies::ShardIdentity& shard,
+                                             supervisor::copies::IndexMode mode,
+                                             supervisor::copies::Progress& progress,
+                                             std::stop_token stop) override;
+  Status BeginProbe(const std::string& node, const supervisor::copies::ShardIdentity& shard,
                     std::stop_token stop) override;
   Status EndProbe(const std::string& node, ShardId shard,
                   const datanode::HeldShard* listed) override;
@@ -178,10 +178,10 @@ class ShardWorld final : public server::copies::ShardCopies, public datanode::No
   std::uint64_t last_number_ = 0;  ///< Of points and versions.
   server::ShardsConfig config_;
   bool runs_verifier_ = false;
-  std::shared_ptr<const server::CensusReport> census_;  ///< The last one; may be null.
-  server::ActivityWatch activity_;
-  std::shared_ptr<const server::CopyReview> review_;
-  std::map<NodeId, server::PresenceTracker> trackers_;
+  std::shared_ptr<const supervisor::CensusReport> census_;  ///< The last one; may be null.
+  supervisor::ActivityWatch activity_;
+  std::shared_ptr<const supervisor::CopyReview> review_;
+  std::map<NodeId, supervisor::PresenceTracker> trackers_;
   Instant counted_at_ = Instant::min();
   std::vector<std::unique_ptr<Leader>> leaders_;
 };

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "server/shards/disks/refill_plan.h"
+#include "supervisor/disks/refill_plan.h"
 
 namespace almanac::testing::sim {
 
@@ -55,7 +55,7 @@ void SimDisks::Start(NodeId id, Return& pending) {
     node.marker = next.marker;
     node.copies = std::move(next.copies);
     node.queues.clear();
-    const bool is_other = node.marker != server::RecordedEpoch(world_.cluster(), id);
+    const bool is_other = node.marker != supervisor::RecordedEpoch(world_.cluster(), id);
     for (auto& [shard, copy] : node.copies) copy.is_old = copy.is_old || is_other;
   }
   node.is_up = true;
@@ -68,9 +68,9 @@ void SimDisks::Start(NodeId id, Return& pending) {
 void SimDisks::Record(NodeId id, bool has_lost_log) {
   using enum model::DiskKind;
   SimDataNode& node = world_.node(id);
-  const std::uint64_t recorded = server::RecordedEpoch(world_.cluster(), id);
+  const std::uint64_t recorded = supervisor::RecordedEpoch(world_.cluster(), id);
   const std::uint64_t shown =
-      std::exchange(node.marker, server::NextEpoch(recorded, world_.random().Next()));
+      std::exchange(node.marker, supervisor::NextEpoch(recorded, world_.random().Next()));
   model::DiskKind kind = has_lost_log ? kLostLog : kSame;
   if (shown != recorded) kind = shown == 0 ? kNew : kOld;
   world_.Commit(model::RecordDisk{id, recorded, node.marker, kind, shown});
@@ -89,9 +89,9 @@ void SimDisks::Tick() {
   std::erase_if(returns_, [&](const auto& each) { return world_.node(each.first).is_identified; });
   if (world_.now() < next_refill_) return;
   next_refill_ = world_.now() + std::chrono::seconds(1);
-  const model::SettleCopies plan = server::PlanRefills(
+  const model::SettleCopies plan = supervisor::PlanRefills(
       world_.cluster(), *world_.TakeCensus(),
-      refills ? server::Refiller::kLeader : server::Refiller::kNobody, world_.wall_now());
+      refills ? supervisor::Refiller::kLeader : supervisor::Refiller::kNobody, world_.wall_now());
   if (!plan.job.tasks.empty() || !plan.sound.empty() || !plan.outdated.empty()) world_.Commit(plan);
 }
 

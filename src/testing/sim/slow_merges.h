@@ -15,7 +15,7 @@
 
 #include "base/random.h"
 #include "datanode/throttle.h"
-#include "server/shards/copies/shard_copies.h"
+#include "supervisor/copies/shard_copies.h"
 #include "testing/sim/sim_data_node.h"
 
 namespace almanac::testing::sim {
@@ -32,17 +32,18 @@ class SlowMerges {
   unsigned compactions = 0;  ///< During reads.
 
   struct Merge {
-    const server::copies::Pair& pair;
+    const supervisor::copies::Pair& pair;
     const SimDataNode& source;
     bool is_round;
   };
 
-  void NoteRead(const server::copies::Pair& pair, Instant now) { ReadAt(pair) = now; }
+  void NoteRead(const supervisor::copies::Pair& pair, Instant now) { ReadAt(pair) = now; }
 
   /// Call it when a merge has read the copy. If the node compacts it meanwhile, it gets `version`,
   /// so that the merge's result describes files that have gone. The merge then reads the new file.
-  void CompactDuringRead(SimCopy& copy, std::uint64_t version, server::copies::Progress& progress,
-                         const Clock& clock, Random& random, const std::stop_token& stop) {
+  void CompactDuringRead(SimCopy& copy, std::uint64_t version,
+                         supervisor::copies::Progress& progress, const Clock& clock, Random& random,
+                         const std::stop_token& stop) {
     if (compaction_chance == 0 || !random.Chance(compaction_chance / 2)) return;
     ++compactions;
     copy.version = version;
@@ -94,7 +95,7 @@ class SlowMerges {
     std::ptrdiff_t written = 0;
   };
 
-  Instant& ReadAt(const server::copies::Pair& pair) {
+  Instant& ReadAt(const supervisor::copies::Pair& pair) {
     return read_at_[{pair.shard.id, pair.source, pair.destination}];
   }
 

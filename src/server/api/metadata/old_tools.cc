@@ -7,9 +7,9 @@
 
 #include "datanode/marker.h"
 #include "server/api/on_worker.h"
-#include "server/census/census.h"
 #include "server/membership/peer/peer_api.h"
 #include "server/watch/redactor.h"
+#include "supervisor/census/census.h"
 #include "wire/data_codec.h"
 
 namespace almanac::server::routes {
@@ -25,7 +25,7 @@ void PrepareOldRestore(const CallPtr& call, std::function<void()> answer) {
     if (!census) return call->Fail(census.error());
     // Read after the listings, so that MaxShardID covers every shard that was created meanwhile.
     const ShardId assigned = call->context().store.view()->cluster->public_state().max_shard_id;
-    for (const DataNodeReport& node : (*census)->nodes) {
+    for (const supervisor::DataNodeReport& node : (*census)->nodes) {
       if (!node.is_listed() || node.listing->copies.empty()) continue;
       const ShardId last = node.listing->copies.back().shard;
       if (last <= assigned) continue;

@@ -19,8 +19,8 @@
 #include "model/lookups.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
-#include "server/census/census.h"
 #include "server/health/shard_map.h"
+#include "supervisor/census/census.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -93,11 +93,11 @@ struct FaultCount {
 using FaultCounts = std::map<std::string_view, std::map<std::string_view, FaultCount>>;
 
 boost::json::object BrowsedDatabaseJson(const model::Database& database, FaultCounts& faults,
-                                        const CensusReport& census) {
+                                        const supervisor::CensusReport& census) {
   boost::json::array policies;
   std::uint64_t total_bytes = 0;
   database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
-    const std::uint64_t bytes = SizeOfPolicy(census, policy).all_bytes;
+    const std::uint64_t bytes = supervisor::SizeOfPolicy(census, policy).all_bytes;
     total_bytes += bytes;
     if (policies.size() == kPoliciesListedMax) return;
     policies.push_back(boost::json::object{
@@ -119,11 +119,12 @@ boost::json::object BrowsedDatabaseJson(const model::Database& database, FaultCo
           {"policies", std::move(policies)}};
 }
 
-void SortLargestFirst(const CensusReport& census, std::vector<const model::Database*>& databases) {
+void SortLargestFirst(const supervisor::CensusReport& census,
+                      std::vector<const model::Database*>& databases) {
   std::map<std::string_view, std::uint64_t> bytes;
   for (const model::Database* database : databases) {
     database->retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
-      bytes[database->name] += SizeOfPolicy(census, policy).all_bytes;
+      bytes[database->name] += supervisor::SizeOfPolicy(census, policy).all_bytes;
     });
   }
   std::ranges::stable_sort(databases, std::greater(),
@@ -135,9 +136,9 @@ Result<boost::json::object> BrowseDatabases(Call& call, const model::Cluster& cl
   const auto census = call.context().data.census.report();
   FaultCounts faults;
   std::map<std::string_view, int> urgency;  // The lowest comes first.
-  urgency[kMonitorDatabaseName] = 1;
-  for (const ShardFault& fault : census->shards->faults) {
-    const bool is_readable = fault.standing.health == ShardHealth::kUnderReplicated;
+  urgency[datanode::kMonitorDatabaseName] = 1;
+  for (const supervisor::ShardFault& fault : census->shards->faults) {
+    const bool is_readable = fault.standing.health == supervisor::ShardHealth::kUnderReplicated;
     FaultCount& count = faults[fault.database][fault.policy];
     ++(is_readable ? count.under_replicated : count.unavailable);
     urgency[fault.database] = std::min(urgency[fault.database], is_readable ? -1 : -2);
@@ -175,8 +176,8 @@ Result<boost::json::object> WithMapSource(Call& call, const model::Cluster& clus
   if (policy == nullptr) return Fail(ErrorCode::kNotFound, "retention policy not found");
   const auto census = call.context().data.census.report();
   const auto moving = BusyTasks(model::JobsOf(cluster));
-  return render(ShardMapSource{fitness::Judge(*census), moving, LiveGroupsIn(*policy, query.range),
-                               policy->replica_n});
+  return render(ShardMapSource{supervisor::fitness::Judge(*census), moving,
+                               LiveGroupsIn(*policy, query.range), policy->replica_n});
 }
 
 boost::json::object MapColumnJson(const ShardMapColumn& column) {
@@ -215,10 +216,11 @@ Result<boost::json::object> BrowseMap(Call& call, const model::Cluster& cluster,
   });
 }
 
-boost::json::array ActivitiesJson(const MappedShard& mapped, const CensusReport& census) {
+boost::json::array ActivitiesJson(const MappedShard& mapped,
+                                  const supervisor::CensusReport& census) {
   boost::json::array activities;
   for (const auto& [id, activity] : mapped.activities) {
-    const DataNodeReport* node = census.Find(id);
+    const supervisor::DataNodeReport* node = census.Find(id);
     if (node == nullptr) continue;
     activities.push_back(boost::json::object{{"id", id.value()},
                                              {"tcpAddr", node->node.tcp_address},
@@ -227,11 +229,12 @@ boost::json::array ActivitiesJson(const MappedShard& mapped, const CensusReport&
   return activities;
 }
 
-boost::json::object MappedShardJson(const MappedShard& mapped, const CensusReport& census) {
-  const ShardStanding& standing = mapped.standing;
+boost::json::object MappedShardJson(const MappedShard& mapped,
+                                    const supervisor::CensusReport& census) {
+  const supervisor::ShardStanding& standing = mapped.standing;
   boost::json::array owners;
   for (const model::ShardOwner owner : mapped.shard->owners) {
-    const DataNodeReport* node = census.Find(owner.node_id);
+    const supervisor::DataNodeReport* node = census.Find(owner.node_id);
     if (node == nullptr) continue;
     const bool is_down = std::ranges::count(standing.down, owner.node_id) > 0;
     const bool is_missing = std::ranges::count(standing.missing, owner.node_id) > 0;

@@ -14,10 +14,10 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
-#include "server/census/census_report.h"
-#include "server/fitness/claims.h"
-#include "server/fitness/table.h"
 #include "store/execute_and_wait.h"
+#include "supervisor/census/census_report.h"
+#include "supervisor/fitness/claims.h"
+#include "supervisor/fitness/table.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -30,8 +30,8 @@ Result<bool> AcquireOrRenewClaim(const CallPtr& call, const std::string& databas
   store::Store& store = call->context().store;
   const auto cluster = store.view()->cluster;
   for (const bool wants_own : {true, false}) {
-    for (std::size_t slot = 0; slot < fitness::kClaimSlots; ++slot) {
-      claim.name = fitness::ClaimLeaseName(database, slot);
+    for (std::size_t slot = 0; slot < supervisor::fitness::kClaimSlots; ++slot) {
+      claim.name = supervisor::fitness::ClaimLeaseName(database, slot);
       const model::Lease* lease = model::FindLease(*cluster->private_state().leases, claim.name);
       const bool is_held = lease != nullptr && model::IsHeld(*lease, store.ClusterTimeNow());
       if (wants_own ? !is_held || lease->owner != claim.owner : is_held) continue;
@@ -51,13 +51,14 @@ void WarnOfOwnerInMaintenance(const CallPtr& call, const std::string& database) 
   for (const model::Node& node : cluster->public_state().data_nodes->nodes) {
     if (!model::IsInMaintenance(*cluster, node.id, context.clock.WallNow())) continue;
     bool is_owner = false;
-    ForEachKeptShard(
+    supervisor::ForEachKeptShard(
         *cluster, [&](const model::Database& of, const auto&, const model::Shard& shard) {
           is_owner = is_owner || (of.name == database && shard.owners.Contains(node.id));
         });
     if (!is_owner) continue;
     call->SetHeader(kWarningHeader,
-                    fitness::Describe(fitness::Condition::kMaintenance, node.tcp_address) +
+                    supervisor::fitness::Describe(supervisor::fitness::Condition::kMaintenance,
+                                                  node.tcp_address) +
                         "; if it stops, the merge fails and must be repeated");
     return;
   }

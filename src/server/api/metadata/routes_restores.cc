@@ -15,7 +15,7 @@
 #include "server/api/metadata/old_tools.h"
 #include "server/api/on_worker.h"
 #include "server/api/shards/job_parameters.h"
-#include "server/census/census.h"
+#include "supervisor/census/census.h"
 #include "wire/command_codec.h"
 
 namespace almanac::server::routes {
@@ -95,8 +95,8 @@ void FinishWithLoadedShards(const CallPtr& call, model::FinishRestore command) {
   const auto note = [&](auto&, auto&, const model::RestoredShard& shard) {
     model::ShardNote loaded{shard.id};
     for (const NodeId owner : shard.owners) {
-      const DataNodeReport* node = (*census)->Find(owner);
-      const ListedCopy* copy =
+      const supervisor::DataNodeReport* node = (*census)->Find(owner);
+      const supervisor::ListedCopy* copy =
           node != nullptr && node->listing ? node->listing->Find(shard.id) : nullptr;
       if (copy == nullptr || !copy->has_points()) continue;
       loaded.bytes = std::max(loaded.bytes, copy->bytes);

@@ -16,18 +16,18 @@
 #include "server/api/routes.h"
 #include "server/api/shards/jobs_json.h"
 #include "server/api/shards/workload_json.h"
-#include "server/census/census.h"
-#include "server/fitness/judge.h"
 #include "server/health/advice_json.h"
 #include "server/health/outage.h"
 #include "server/health/shard_reasons.h"
-#include "server/placement/capacity.h"
-#include "server/shards/driver/job_advance.h"
-#include "server/shards/driver/job_driver.h"
-#include "server/shards/losses/shard_ledger.h"
-#include "server/shards/orders/job_starter.h"
-#include "server/shards/verify/verifier.h"
 #include "store/execute_and_wait.h"
+#include "supervisor/census/census.h"
+#include "supervisor/fitness/judge.h"
+#include "supervisor/jobs/driver/job_advance.h"
+#include "supervisor/jobs/driver/job_driver.h"
+#include "supervisor/jobs/orders/job_starter.h"
+#include "supervisor/losses/shard_ledger.h"
+#include "supervisor/placement/capacity.h"
+#include "supervisor/verify/verifier.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -63,24 +63,25 @@ boost::json::array StatusServersJson(const ClusterFacts& facts, const ClusterSta
 }
 
 boost::json::array StatusNodesJson(const ClusterFacts& facts) {
-  const fitness::Judge judge(fitness::Evidence{*facts.health.census, *facts.cluster, facts.now});
+  const supervisor::fitness::Judge judge(
+      supervisor::fitness::Evidence{*facts.health.census, *facts.cluster, facts.now});
   boost::json::array out;
-  for (const DataNodeReport& node : facts.health.census->nodes) {
+  for (const supervisor::DataNodeReport& node : facts.health.census->nodes) {
     boost::json::object one{{"id", node.node.id.value()},
                             {"tcp_address", node.node.tcp_address},
                             {"http_address", node.node.http_address},
                             {"state", std::string(node.state_name())},
                             {"shards", node.shard_count},
                             {"bytes", node.bytes()}};
-    const fitness::Conditions conditions = judge.OfNode(node.node.id);
+    const supervisor::fitness::Conditions conditions = judge.OfNode(node.node.id);
     one["conditions"] = boost::json::value_from(NamesOf(conditions));
-    if (const auto bar = FindBarringCondition(conditions, fitness::Purpose::kClients)) {
+    if (const auto bar = FindBarringCondition(conditions, supervisor::fitness::Purpose::kClients)) {
       one["unfit_for_clients"] = std::string(Name(*bar));
     }
     if (node.gateway_start) one["gateway"] = true;
     if (node.is_refused) one["problem"] = "its cluster token is missing or refused";
     if (!node.problem.empty()) one["problem"] = node.problem;
-    if (const auto capacity = placement::CapacityOf(*facts.cluster, node.node.id)) {
+    if (const auto capacity = supervisor::placement::CapacityOf(*facts.cluster, node.node.id)) {
       one["capacity"] = *capacity;
     }
     AddAnnounced(facts, node.node.tcp_address, &one);
@@ -93,8 +94,9 @@ boost::json::array StatusNodesJson(const ClusterFacts& facts) {
   return out;
 }
 
-boost::json::object StatusShardsJson(const CensusReport& census, const ClusterStatus& status) {
-  const ShardTally& tally = *census.shards;
+boost::json::object StatusShardsJson(const supervisor::CensusReport& census,
+                                     const ClusterStatus& status) {
+  const supervisor::ShardTally& tally = *census.shards;
   return {{"total", tally.total},
           {"healthy", tally.total - tally.under_replicated - tally.unavailable - tally.ownerless},
           {"healthy-but-lost", CountHealthyButLost(census)},
@@ -108,12 +110,13 @@ boost::json::object StatusShardsJson(const CensusReport& census, const ClusterSt
           {"verified_percent", status.verified_percent}};
 }
 
-boost::json::array StatusJobsJson(const model::Cluster& cluster, const JobDriver& driver) {
+boost::json::array StatusJobsJson(const model::Cluster& cluster,
+                                  const supervisor::JobDriver& driver) {
   boost::json::array out;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     if (model::HasEnded(job->state)) continue;
-    const JobTransfers transfers = driver.Transfers(job->id);
-    const JobAdvance advance = AdvanceOf(*job, transfers);
+    const supervisor::JobTransfers transfers = driver.Transfers(job->id);
+    const supervisor::JobAdvance advance = supervisor::AdvanceOf(*job, transfers);
     const boost::json::object whole = JobJson(*job, {}, transfers, /*is_blocked=*/true, WallTime());
     out.push_back(boost::json::object{{"id", job->id.value()},
                                       {"name", job->description},
@@ -143,7 +146,7 @@ boost::json::array StatusRestoresJson(const ClusterFacts& facts) {
   return out;
 }
 
-boost::json::object BacklogJson(const VerificationBacklog& backlog) {
+boost::json::object BacklogJson(const supervisor::VerificationBacklog& backlog) {
   using std::chrono::seconds;
   boost::json::object out{
       {"shards", backlog.shards},
@@ -158,12 +161,12 @@ boost::json::object BacklogJson(const VerificationBacklog& backlog) {
 }
 
 /// Adds the rate of all databases but `_internal`. A point counts once, whatever its replicas.
-void AddPointRate(const CensusReport& census, boost::json::object* out) {
-  const auto rates = RatesOfDatabases(census);
+void AddPointRate(const supervisor::CensusReport& census, boost::json::object* out) {
+  const auto rates = supervisor::RatesOfDatabases(census);
   if (!rates) return;
   double total = 0;
   for (const auto& [database, rate] : *rates) {
-    if (database != kMonitorDatabaseName) total += rate;
+    if (database != datanode::kMonitorDatabaseName) total += rate;
   }
   (*out)["points-per-second"] = total;
 }
@@ -244,7 +247,8 @@ void AnswerStatus(const CallPtr& call, bool asks_nodes, bool is_repeated = false
     // The status names a loss only once it is recorded, so that its advice can be followed.
     static_cast<void>(
         PollUntil(context.clock, context.clock.Now() + kLossPatience, kStatusElectionPoll, [&] {
-          return UnrecordedLosses(*context.store.view()->cluster, *context.data.census.report())
+          return supervisor::UnrecordedLosses(*context.store.view()->cluster,
+                                              *context.data.census.report())
               .empty();
         }));
   }

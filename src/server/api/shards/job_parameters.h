@@ -14,7 +14,7 @@
 
 #include "model/commands.h"
 #include "server/api/call.h"
-#include "server/shards/orders/job_starter.h"
+#include "supervisor/jobs/orders/job_starter.h"
 
 namespace almanac::server::routes {
 
@@ -45,7 +45,7 @@ class JobParameters {
 };
 
 /// Reads the parameters that all plans have, and answers the call.
-void SubmitOrder(const CallPtr& call, JobParameters* parameters, ShardOrder order);
+void SubmitOrder(const CallPtr& call, JobParameters* parameters, supervisor::ShardOrder order);
 
 /// As Call::Fail(), but 409 for what the state of the cluster does not allow.
 void FailJobRequest(const CallPtr& call, const Error& error);

@@ -9,8 +9,8 @@
 #include "base/go/go_time.h"
 #include "model/jobs/move_tasks.h"
 #include "model/lookups.h"
-#include "server/shards/driver/job_advance.h"
-#include "server/shards/driver/task_gates.h"
+#include "supervisor/jobs/driver/job_advance.h"
+#include "supervisor/jobs/driver/task_gates.h"
 
 namespace almanac::server {
 namespace {
@@ -105,17 +105,17 @@ std::string WaitingText(const model::ShardJob& job, const TaskActivity& activity
     for (const auto& [position, text] : activity) {
       if (text.empty() || position >= job.tasks.size()) continue;
       const model::ShardTask& task = *job.tasks.at(position);
-      if (IsAtGate(task) == is_at_gate)
+      if (supervisor::IsAtGate(task) == is_at_gate)
         return "shard " + std::to_string(task.shard.value()) + ": " + text;
     }
   }
   return "";
 }
 
-boost::json::array UsageJson(const PlannedJob& planned) {
+boost::json::array UsageJson(const supervisor::PlannedJob& planned) {
   boost::json::array out;
   for (std::size_t i = 0; i < planned.nodes.size(); ++i) {
-    const placement::Node& node = planned.nodes[i];
+    const supervisor::placement::Node& node = planned.nodes[i];
     const char* state_if_up = node.is_draining() ? "draining" : node.is_full() ? "full" : "up";
     out.push_back(boost::json::object{
         {"id", node.id.value()},
@@ -132,8 +132,8 @@ boost::json::array UsageJson(const PlannedJob& planned) {
 
 }  // namespace
 
-boost::json::object PlanJson(const ShardOrder& order, const PlannedJob& planned,
-                             std::size_t limit) {
+boost::json::object PlanJson(const supervisor::ShardOrder& order,
+                             const supervisor::PlannedJob& planned, std::size_t limit) {
   boost::json::array moves;
   std::uint64_t bytes = 0;
   for (const model::ShardTask& task : planned.tasks) {
@@ -141,12 +141,12 @@ boost::json::object PlanJson(const ShardOrder& order, const PlannedJob& planned,
     if (moves.size() < limit) moves.push_back(MoveJson(*planned.cluster, task));
   }
   boost::json::array refusals;
-  for (const placement::Refusal& refusal : planned.plan.refusals) {
+  for (const supervisor::placement::Refusal& refusal : planned.plan.refusals) {
     if (refusals.size() == limit) break;
     refusals.push_back(
         boost::json::object{{"shard", refusal.shard.value()}, {"reason", refusal.reason}});
   }
-  boost::json::object out = {{"kind", model::Name(JobKindOf(order.kind))},
+  boost::json::object out = {{"kind", model::Name(supervisor::JobKindOf(order.kind))},
                              {"dry-run", order.is_dry_run},
                              {"job", nullptr},
                              {"started-earlier", planned.was_started_earlier},
@@ -165,9 +165,10 @@ boost::json::object PlanJson(const ShardOrder& order, const PlannedJob& planned,
 }
 
 boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& activity,
-                            const JobTransfers& transfers, bool is_blocked, WallTime now) {
+                            const supervisor::JobTransfers& transfers, bool is_blocked,
+                            WallTime now) {
   const model::JobProgress& progress = job.progress();
-  const JobAdvance advance = AdvanceOf(job, transfers);
+  const supervisor::JobAdvance advance = supervisor::AdvanceOf(job, transfers);
   boost::json::array receivers;
   for (const auto& [position, task] : transfers.tasks) {
     if (task.uploaded > 0) receivers.emplace_back(job.tasks.at(position)->destination.value());
@@ -186,7 +187,7 @@ boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& acti
       {"shards-running", advance.running},
       {"percent", advance.percent},
       {"bytes", progress.bytes},
-      {"bytes-done", BytesDone(job)},
+      {"bytes-done", supervisor::BytesDone(job)},
       {"seconds-left", nullptr},
       {"bytes-advanced", transfers.new_bytes},
       {"values-merged", transfers.values_merged},
@@ -201,14 +202,15 @@ boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& acti
   if (transfers.wait && !model::HasEnded(job.state)) {
     wait_seconds = static_cast<std::uint64_t>(
         std::chrono::ceil<std::chrono::seconds>(transfers.wait->left).count());
-    const bool is_grace = transfers.wait->cause == TimedWait::Cause::kGrace;
+    const bool is_grace = transfers.wait->cause == supervisor::TimedWait::Cause::kGrace;
     out["wait"] = boost::json::object{{"cause", is_grace ? "grace" : "group-start"},
                                       {"seconds-left", wait_seconds}};
   }
-  if (const auto left = SecondsLeft(job, now, transfers); left && !is_blocked) {
+  if (const auto left = supervisor::SecondsLeft(job, now, transfers); left && !is_blocked) {
     out["seconds-left"] = std::max(*left, wait_seconds);
   }
-  if (const auto estimate = EstimateTransfers(job, transfers); estimate && !is_blocked) {
+  if (const auto estimate = supervisor::EstimateTransfers(job, transfers);
+      estimate && !is_blocked) {
     out["bytes-per-second"] = estimate->bytes_per_second;
     if (estimate->time_left) out["transfer-seconds-left"] = estimate->time_left->count();
   }
@@ -232,11 +234,12 @@ void AddTasksJson(const model::Cluster& cluster, const model::ShardJob& job,
   (*out)["next-offset"] = std::move(next);
 }
 
-boost::json::array CopiesJson(const model::Cluster& cluster, const CensusReport& census,
-                              const std::function<JobTransfers(model::JobId)>& transfers_of) {
+boost::json::array CopiesJson(
+    const model::Cluster& cluster, const supervisor::CensusReport& census,
+    const std::function<supervisor::JobTransfers(model::JobId)>& transfers_of) {
   boost::json::array out;
   for (const auto& job : model::JobsOf(cluster).jobs) {
-    JobTransfers transfers = transfers_of(job->id);
+    supervisor::JobTransfers transfers = transfers_of(job->id);
     job->ForEachUnfinished([&](std::size_t position, const model::ShardTask& task) {
       if (task.step < TaskStep::kClear || task.step > TaskStep::kCatchUp) return false;
       const model::ShardView shard = model::FindShard(cluster, task.shard);

@@ -15,14 +15,15 @@
 
 #include <boost/json.hpp>
 
-#include "server/census/census_report.h"
-#include "server/shards/driver/job_transfers.h"
-#include "server/shards/orders/job_starter.h"
+#include "supervisor/census/census_report.h"
+#include "supervisor/jobs/driver/job_transfers.h"
+#include "supervisor/jobs/orders/job_starter.h"
 
 namespace almanac::server {
 
 /// Lists at most `limit` moves, and as many refusals.
-[[nodiscard]] boost::json::object PlanJson(const ShardOrder& order, const PlannedJob& planned,
+[[nodiscard]] boost::json::object PlanJson(const supervisor::ShardOrder& order,
+                                           const supervisor::PlannedJob& planned,
                                            std::size_t limit);
 
 /// What each running task does or waits for, by its position in the job.
@@ -30,8 +31,8 @@ using TaskActivity = std::map<std::size_t, std::string>;
 
 /// Without its tasks. A job that `is_blocked` has no estimate of the time left.
 [[nodiscard]] boost::json::object JobJson(const model::ShardJob& job, const TaskActivity& activity,
-                                          const JobTransfers& transfers, bool is_blocked,
-                                          WallTime now);
+                                          const supervisor::JobTransfers& transfers,
+                                          bool is_blocked, WallTime now);
 
 struct TaskPage {
   enum class Filter : std::uint8_t {
@@ -50,7 +51,7 @@ void AddTasksJson(const model::Cluster& cluster, const model::ShardJob& job,
 
 /// The copies that have begun, and whose destination does not have every point yet.
 [[nodiscard]] boost::json::array CopiesJson(
-    const model::Cluster& cluster, const CensusReport& census,
-    const std::function<JobTransfers(model::JobId)>& transfers_of);
+    const model::Cluster& cluster, const supervisor::CensusReport& census,
+    const std::function<supervisor::JobTransfers(model::JobId)>& transfers_of);
 
 }  // namespace almanac::server

@@ -24,17 +24,17 @@
 #include "server/api/routes.h"
 #include "server/api/shards/truncation.h"
 #include "server/api/shards/workload_json.h"
-#include "server/census/census.h"
-#include "server/census/shard_notes.h"
-#include "server/fitness/standing.h"
-#include "server/shards/losses/shard_ledger.h"
+#include "supervisor/census/census.h"
+#include "supervisor/census/shard_notes.h"
+#include "supervisor/fitness/standing.h"
+#include "supervisor/losses/shard_ledger.h"
 
 namespace almanac::server::routes {
 namespace {
 
-boost::json::object DataNodesJson(const CensusReport& report) {
+boost::json::object DataNodesJson(const supervisor::CensusReport& report) {
   boost::json::array nodes;
-  for (const DataNodeReport& node : report.nodes) {
+  for (const supervisor::DataNodeReport& node : report.nodes) {
     boost::json::object labels;
     for (const auto& [key, value] : node.labels) labels[key] = value;
     const std::string zone(model::PlacementOf(*report.cluster).ZoneOf(node.node.id));
@@ -58,17 +58,20 @@ boost::json::object DataNodesJson(const CensusReport& report) {
   return out;
 }
 
-boost::json::array AddressesJson(const CensusReport& report, const std::vector<NodeId>& nodes) {
+boost::json::array AddressesJson(const supervisor::CensusReport& report,
+                                 const std::vector<NodeId>& nodes) {
   boost::json::array out;
   for (const NodeId id : nodes) {
-    if (const DataNodeReport* node = report.Find(id)) out.emplace_back(node->node.tcp_address);
+    if (const supervisor::DataNodeReport* node = report.Find(id))
+      out.emplace_back(node->node.tcp_address);
   }
   return out;
 }
 
-boost::json::object FaultJson(const CensusReport& report, const ShardFault& fault, bool is_lost) {
-  const ShardStanding& standing = fault.standing;
-  const bool looks_healthy = standing.health == ShardHealth::kHealthy;
+boost::json::object FaultJson(const supervisor::CensusReport& report,
+                              const supervisor::ShardFault& fault, bool is_lost) {
+  const supervisor::ShardStanding& standing = fault.standing;
+  const bool looks_healthy = standing.health == supervisor::ShardHealth::kHealthy;
   return {{"id", fault.shard.value()},
           {"database", fault.database},
           {"retention-policy", fault.policy},
@@ -85,17 +88,17 @@ boost::json::object FaultJson(const CensusReport& report, const ShardFault& faul
 }
 
 /// The faults, and then the lost shards that have none because writes have created them again.
-boost::json::array FaultsJson(const CensusReport& report, std::set<ShardId> lost) {
+boost::json::array FaultsJson(const supervisor::CensusReport& report, std::set<ShardId> lost) {
   boost::json::array shards;
-  for (const ShardFault& fault : report.shards->faults) {
+  for (const supervisor::ShardFault& fault : report.shards->faults) {
     shards.push_back(FaultJson(report, fault, lost.erase(fault.shard) > 0));
   }
   if (lost.empty()) return shards;
-  const fitness::Judge judge(report);
+  const supervisor::fitness::Judge judge(report);
   for (const ShardId id : lost) {
     const model::ShardView shard = model::FindShard(*report.cluster, id);
-    if (!shard || shards.size() >= ShardTally::kFaultsMax) continue;
-    const ShardFault fault{
+    if (!shard || shards.size() >= supervisor::ShardTally::kFaultsMax) continue;
+    const supervisor::ShardFault fault{
         id, shard.database->name, shard.policy->name,
         Classify(judge, {id, shard.owners->list(), {}}, shard.policy->replica_n)};
     shards.push_back(FaultJson(report, fault, /*is_lost=*/true));
@@ -103,11 +106,12 @@ boost::json::array FaultsJson(const CensusReport& report, std::set<ShardId> lost
   return shards;
 }
 
-boost::json::object ShardHealthJson(const CensusReport& report, const model::Cluster& newest,
-                                    bool reviews) {
-  const ShardTally& tally = *report.shards;
-  std::set<ShardId> lost_shards = reviews ? UnrecordedLosses(newest, report) : std::set<ShardId>();
-  for (const ShardId shard : LostShards(newest)) lost_shards.insert(shard);
+boost::json::object ShardHealthJson(const supervisor::CensusReport& report,
+                                    const model::Cluster& newest, bool reviews) {
+  const supervisor::ShardTally& tally = *report.shards;
+  std::set<ShardId> lost_shards =
+      reviews ? supervisor::UnrecordedLosses(newest, report) : std::set<ShardId>();
+  for (const ShardId shard : supervisor::LostShards(newest)) lost_shards.insert(shard);
   boost::json::array lost;
   for (const ShardId shard : lost_shards) lost.emplace_back(shard.value());
   return {{"total", tally.total},
@@ -119,7 +123,8 @@ boost::json::object ShardHealthJson(const CensusReport& report, const model::Clu
 }
 
 /// The JSON of a dry run. `id` need not be a shard that exists.
-boost::json::object PreviewJson(const Preview& preview, const model::Cluster& cluster, ShardId id) {
+boost::json::object PreviewJson(const supervisor::Preview& preview, const model::Cluster& cluster,
+                                ShardId id) {
   constexpr std::size_t kLastCopiesListed = 20;
   boost::json::array last_copies;
   for (std::size_t i = 0; i < std::min(preview.last_copies.size(), kLastCopiesListed); ++i) {
@@ -165,11 +170,13 @@ boost::json::array FlushedCopiesJson(const model::Cluster& cluster) {
 
 /// The verdicts that can replace a backup's comparison: each owner has a digest, runs on the same
 /// disk, and could stand in for the others. The tool checks the listings and the digests.
-boost::json::array ReusableVerdictsJson(const fitness::Judge& judge, const Census& census) {
+boost::json::array ReusableVerdictsJson(const supervisor::fitness::Judge& judge,
+                                        const supervisor::Census& census) {
   const model::Cluster& cluster = judge.cluster();
   std::set<NodeId> restarted;
-  for (const DataNodeReport& node : judge.census().nodes) {
-    if (census.AbsenceSince(node) >= Certainty::kSuspected) restarted.insert(node.node.id);
+  for (const supervisor::DataNodeReport& node : judge.census().nodes) {
+    if (census.AbsenceSince(node) >= supervisor::Certainty::kSuspected)
+      restarted.insert(node.node.id);
   }
   boost::json::array out;
   model::ObservationsOf(cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
@@ -177,12 +184,12 @@ boost::json::array ReusableVerdictsJson(const fitness::Judge& judge, const Censu
         model::FindChangedDisk(cluster, {.shard = id}, of.disks_as_of) != NodeId()) {
       return;
     }
-    const fitness::JudgedShard shard = judge.OfShard(id);
+    const supervisor::fitness::JudgedShard shard = judge.OfShard(id);
     boost::json::array owners;
-    for (const fitness::JudgedCopy& copy : shard.copies) {
+    for (const supervisor::fitness::JudgedCopy& copy : shard.copies) {
       const auto verified = std::ranges::find(of.copies, copy.id(), &model::VerifiedCopy::node);
       if (verified == of.copies.end() || restarted.contains(copy.id()) ||
-          !IsFit(copy.conditions, fitness::Purpose::kStandIn)) {
+          !IsFit(copy.conditions, supervisor::fitness::Purpose::kStandIn)) {
         return;
       }
       owners.push_back(boost::json::object{{"node", copy.id().value()},
@@ -198,27 +205,29 @@ boost::json::array ReusableVerdictsJson(const fitness::Judge& judge, const Censu
 
 /// Lists and reads the nodes that have been away since the census last did. It asks no node if all
 /// have kept running. Only those observations show a copy that a write has created again.
-void ReviewReturnedNodes(Census& census) {
-  const auto may_be_outdated = [&](const DataNodeReport& node) {
-    return node.is_starting || census.AbsenceSince(node) >= Certainty::kSuspected;
+void ReviewReturnedNodes(supervisor::Census& census) {
+  const auto may_be_outdated = [&](const supervisor::DataNodeReport& node) {
+    return node.is_starting || census.AbsenceSince(node) >= supervisor::Certainty::kSuspected;
   };
   const auto last = census.report();
   const bool lists = !last->review || std::ranges::any_of(last->nodes, may_be_outdated);
   const auto report = lists ? census.Refresh().value_or(last) : last;
   std::optional<Instant> since;
-  for (const DataNodeReport& node : report->nodes) {
-    if (node.state == DataNodeState::kDown || node.is_hung || node.reading.value) continue;
+  for (const supervisor::DataNodeReport& node : report->nodes) {
+    if (node.state == supervisor::DataNodeState::kDown || node.is_hung || node.reading.value)
+      continue;
     since = std::max({since, node.presence.returned_at, std::optional(report->leads_since)});
   }
-  if (since) static_cast<void>(census.RefreshActivity(*since, Urgency::kAtOnce));
+  if (since) static_cast<void>(census.RefreshActivity(*since, supervisor::Urgency::kAtOnce));
 }
 
-void ReplyFromCensus(const CallPtr& call,
-                     const std::function<boost::json::object(const CensusReport&)>& format,
-                     bool reviews = false) {
+void ReplyFromCensus(
+    const CallPtr& call,
+    const std::function<boost::json::object(const supervisor::CensusReport&)>& format,
+    bool reviews = false) {
   const bool asks_nodes = call->Parameter("refresh") == "true";
   OnDataWorker(call, [call, format, asks_nodes, reviews] {
-    Census& census = call->context().data.census;
+    supervisor::Census& census = call->context().data.census;
     if (reviews) ReviewReturnedNodes(census);
     const auto report = asks_nodes ? census.Refresh() : census.report();
     if (!report) return call->Fail(report.error());
@@ -233,8 +242,9 @@ void PreviewTruncation(const CallPtr& call) {
   const auto cluster = context.store.view()->cluster;
   const auto report = context.data.census.report();
   const model::UnixNanos at = ClampedSum(context.clock.WallNow().unix_nanos, delay->count());
-  Preview preview;
-  preview.refusal = WhyNotTruncate(fitness::Judge(fitness::Evidence{*report, *cluster}), at);
+  supervisor::Preview preview;
+  preview.refusal = WhyNotTruncate(
+      supervisor::fitness::Judge(supervisor::fitness::Evidence{*report, *cluster}), at);
   boost::json::object answer = PreviewJson(preview, *cluster, ShardId());
   answer["warning"] = WarnOfRewritingQueries(*cluster, at);
   call->Json(boost::json::serialize(answer));
@@ -253,13 +263,15 @@ void ShowShardHealth(const CallPtr& call) {
   if ((has_verdicts || reviews) && !context.member.leadership().is_serving) {
     return call->RedirectToLeader();
   }
-  const auto format = [&context, has_files, has_verdicts, reviews](const CensusReport& report) {
+  const auto format = [&context, has_files, has_verdicts,
+                       reviews](const supervisor::CensusReport& report) {
     // The census's metadata can be seconds old, and a tool must see the newest record.
     const auto cluster = context.store.view()->cluster;
     boost::json::object health = ShardHealthJson(report, *cluster, reviews);
     if (has_files) health["files"] = FlushedCopiesJson(*cluster);
     if (has_verdicts) {
-      const fitness::Judge judge(fitness::Evidence{report, *cluster, context.clock.WallNow()});
+      const supervisor::fitness::Judge judge(
+          supervisor::fitness::Evidence{report, *cluster, context.clock.WallNow()});
       health["verdicts"] = ReusableVerdictsJson(judge, context.data.census);
     }
     return health;
@@ -275,7 +287,7 @@ void ShowWorkload(const CallPtr& call) {
     const bool is_on = context.data.census.watches_activity();
     const auto report = context.data.census.report();
     boost::json::array nodes;
-    for (const DataNodeReport& node : report->nodes) {
+    for (const supervisor::DataNodeReport& node : report->nodes) {
       boost::json::array samples;
       if (is_on && node.activity) {
         samples = WorkloadHistoryJson(*node.activity, context.clock.WallNow());
@@ -287,7 +299,7 @@ void ShowWorkload(const CallPtr& call) {
     call->Json(boost::json::serialize(
         boost::json::object{{"statistics", is_on ? "on" : "off"},
                             {"reported_by", context.member.options().http_address},
-                            {"interval_seconds", kActivityInterval.count()},
+                            {"interval_seconds", supervisor::kActivityInterval.count()},
                             {"data_nodes", std::move(nodes)}}));
   });
 }
@@ -304,7 +316,7 @@ void ShowUsage(const CallPtr& call) {
   const Member& member = call->context().member;
   if (member.LeaderAddress().http != member.options().http_address) return call->RedirectToLeader();
   OnDataWorker(call, [call, limit, asks_nodes = refresh == "true"] {
-    Census& census = call->context().data.census;
+    supervisor::Census& census = call->context().data.census;
     const auto report = asks_nodes ? census.Refresh() : census.report();
     if (!report) return call->Fail(report.error());
     call->Json(boost::json::serialize(UsageJson(**report, census.watches_activity(), limit)));
@@ -321,7 +333,7 @@ void DryRun(const CallPtr& call) {
   const ShardId shard(ParseUnsigned(call->Parameter("shard")).value_or(0));
   OnDataWorker(call, [call, command, shard, from = call->Parameter("src"),
                       to = call->Parameter("dest"), force = ForceOf(call)] {
-    ShardMoves& moves = call->context().data.shards;
+    supervisor::ShardMoves& moves = call->context().data.shards;
     const auto preview = command == "copy-shard"     ? moves.PreviewCopy(from, to, shard)
                          : command == "remove-shard" ? moves.PreviewRemove(from, shard, force)
                                                      : moves.PreviewEvacuation(from, force);

@@ -12,9 +12,9 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/orphaned_shards.h"
-#include "server/census/census.h"
-#include "server/census/shard_notes.h"
 #include "server/maintenance/querier_wait.h"
+#include "supervisor/census/census.h"
+#include "supervisor/census/shard_notes.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -92,44 +92,45 @@ void SetWarning(const CallPtr& call, std::string warning) {
 }
 
 /// Names the shards whose points only the node's earlier machine has. Empty if there are none.
-std::string WarnOfShardsLeftBehind(Census& census, const model::Cluster& cluster,
+std::string WarnOfShardsLeftBehind(supervisor::Census& census, const model::Cluster& cluster,
                                    const model::Node& node, const std::string& old_address) {
   std::vector<ShardId> shards;
-  ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
+  supervisor::ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
     if (shard.owners.size() == 1 && shard.owners.Contains(node.id) &&
-        HasHadPoints(cluster, shard.id)) {
+        supervisor::HasHadPoints(cluster, shard.id)) {
       shards.push_back(shard.id);
     }
   });
   if (shards.empty()) return "";
   const auto report = census.Refresh();
-  const DataNodeReport* seen = report ? (*report)->Find(node.id) : nullptr;
+  const supervisor::DataNodeReport* seen = report ? (*report)->Find(node.id) : nullptr;
   const bool is_listed = seen != nullptr && seen->listing;
   std::erase_if(shards, [&](ShardId shard) {
     return is_listed && seen->listing->Find(shard) != nullptr &&
-           !IsDisplaced(*(*report)->cluster, *seen, shard);
+           !supervisor::IsDisplaced(*(*report)->cluster, *seen, shard);
   });
   if (shards.empty()) return "";
   std::ranges::sort(shards);
   return node.tcp_address + (is_listed ? " lacks" : " may lack") + " the points of " +
-         NameShards(shards) + ", and no other replica has them; to get them back, stop it, " +
+         supervisor::NameShards(shards) +
+         ", and no other replica has them; to get them back, stop it, " +
          "replace its dir and wal-dir with those of " + old_address +
          ", and start it; that discards the points written to them meanwhile, so back them up "
          "first";
 }
 
 void RemoveListed(const CallPtr& call, std::string address) {
-  const Force force = ForceOf(call);
+  const supervisor::Force force = ForceOf(call);
   const auto node = call->context().data.nodes.FindByTcpAddress(address);
   if (!node) return call->Fail(400, "node not found: " + address);
   if (!call->context().member.leadership().is_serving) return call->RedirectToLeader();
   // A forced removal must not wait behind copies; the other kind may merge for hours.
-  const auto on_worker = force == Force::kYes ? OnDataWorker : OnCopyWorker;
+  const auto on_worker = force == supervisor::Force::kYes ? OnDataWorker : OnCopyWorker;
   on_worker(call, [call, address = std::move(address), force, listed = *node] {
     const ApiContext& context = call->context();
     const NodeId id = listed.id;
     std::string gap;
-    if (force == Force::kNo &&
+    if (force == supervisor::Force::kNo &&
         model::PlacementOf(*context.store.view()->cluster).MarksOf(id).is_draining) {
       gap = AwaitDrainedQuerier(context.data.leases, context.clock, listed);
     }
@@ -137,7 +138,8 @@ void RemoveListed(const CallPtr& call, std::string address) {
     auto removed = context.data.nodes.Remove(address, force, call->origin());
     if (!removed) return FailOperation(call, removed.error());
     if (!gap.empty()) removed->warning.insert(0, gap + (removed->warning.empty() ? "" : "; "));
-    const std::string loss = orphans.Describe(*context.store.view()->cluster, force == Force::kYes);
+    const std::string loss =
+        orphans.Describe(*context.store.view()->cluster, force == supervisor::Force::kYes);
     // As recorded, scripts hear nothing of the node's own shards: influxd-ctl prints a notice only
     // for people and with -o json.
     if (!loss.empty() && orphans.has_ownerless()) {
@@ -151,11 +153,11 @@ void RemoveListed(const CallPtr& call, std::string address) {
 
 }  // namespace
 
-Force ForceOf(const CallPtr& call) {
-  return call->Parameter("force") == "true" ? Force::kYes : Force::kNo;
+supervisor::Force ForceOf(const CallPtr& call) {
+  return call->Parameter("force") == "true" ? supervisor::Force::kYes : supervisor::Force::kNo;
 }
 
-void ReplyCompleted(const CallPtr& call, const Completion& completion) {
+void ReplyCompleted(const CallPtr& call, const supervisor::Completion& completion) {
   SetWarning(call, completion.warning);
   call->Empty(204);
 }

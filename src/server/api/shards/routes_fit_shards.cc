@@ -13,9 +13,9 @@
 #include "model/jobs/shard_jobs.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
-#include "server/census/census.h"
-#include "server/census/shard_notes.h"
-#include "server/fitness/judge.h"
+#include "supervisor/census/census.h"
+#include "supervisor/census/shard_notes.h"
+#include "supervisor/fitness/judge.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -41,26 +41,26 @@ std::set<ShardId> ShardsLeftUnequalByJobs(const model::Cluster& cluster) {
 }
 
 /// Only a node's statistics show that its copy has failed to store a write.
-bool IsKnownToBeFit(const fitness::JudgedCopy& copy) {
-  using enum fitness::Condition;
-  return IsFit(copy.conditions, fitness::Purpose::kStandIn) &&
+bool IsKnownToBeFit(const supervisor::fitness::JudgedCopy& copy) {
+  using enum supervisor::fitness::Condition;
+  return IsFit(copy.conditions, supervisor::fitness::Purpose::kStandIn) &&
          !copy.conditions.HasAny({kQueuesUnknown, kQueuesHidden, kOldDisk, kOtherDisk, kClaimed});
 }
 
-boost::json::array FitShardsJson(const fitness::Judge& judge) {
+boost::json::array FitShardsJson(const supervisor::fitness::Judge& judge) {
   const model::Cluster& cluster = judge.cluster();
   std::set<ShardId> excluded = ShardsLeftUnequalByJobs(cluster);
   for (const auto& [shard, job] : model::BusyShards(model::JobsOf(cluster))) excluded.insert(shard);
-  for (const ShardId shard : LostShards(cluster)) excluded.insert(shard);
+  for (const ShardId shard : supervisor::LostShards(cluster)) excluded.insert(shard);
   boost::json::array fit;
-  ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
+  supervisor::ForEachKeptShard(cluster, [&](const auto&, const auto&, const model::Shard& shard) {
     const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard.id);
     if (shard.owners.size() < 2 || excluded.contains(shard.id) ||
         (verdict != nullptr && !verdict->is_clean()) ||
         model::DoubtsAsOf(cluster, shard.id) != LogIndex()) {
       return;
     }
-    const fitness::JudgedShard judged = judge.OfShard(shard);
+    const supervisor::fitness::JudgedShard judged = judge.OfShard(shard);
     if (judged.copies.size() == shard.owners.size() &&
         std::ranges::all_of(judged.copies, IsKnownToBeFit)) {
       fit.emplace_back(shard.id.value());
@@ -75,15 +75,15 @@ void ShowFitShards(const CallPtr& call) {
   if (!call->context().member.leadership().is_serving) return call->RedirectToLeader();
   OnDataWorker(call, [call] {
     const ApiContext& context = call->context();
-    Census& census = context.data.census;
+    supervisor::Census& census = context.data.census;
     // A backup must hold the points of its last seconds too, so earlier observations do not count.
     const Instant asked = context.clock.Now();
     const auto report = census.Refresh().and_then(
-        [&](const auto&) { return census.RefreshActivity(asked, Urgency::kAtOnce); });
+        [&](const auto&) { return census.RefreshActivity(asked, supervisor::Urgency::kAtOnce); });
     if (!report) return call->Fail(report.error());
     const auto cluster = context.store.view()->cluster;
-    const fitness::Judge judge(
-        fitness::Evidence{**report, *cluster, context.clock.WallNow(), asked});
+    const supervisor::fitness::Judge judge(
+        supervisor::fitness::Evidence{**report, *cluster, context.clock.WallNow(), asked});
     call->Json(boost::json::serialize(boost::json::object{{"shards", FitShardsJson(judge)}}));
   });
 }

@@ -11,12 +11,13 @@
 #include "base/numbers.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
-#include "server/gateways/down_members.h"
+#include "supervisor/gateways/down_members.h"
 
 namespace almanac::server::routes {
 namespace {
 
-void ReplyWithReadVerdict(const CallPtr& call, const std::string& id, const ReadVerdict& verdict) {
+void ReplyWithReadVerdict(const CallPtr& call, const std::string& id,
+                          const supervisor::ReadVerdict& verdict) {
   const auto list = [](const std::vector<ShardId>& shards) {
     boost::json::array out;
     for (const ShardId shard : shards) out.emplace_back(shard.value());
@@ -37,17 +38,17 @@ void AwaitReadVerdict(const CallPtr& call) {
   if (call->Parameter("down-only") == "true") {
     if (!parameters.Accept()) return;
     const ApiContext& context = call->context();
-    ReadVerdict none;
+    supervisor::ReadVerdict none;
     if (const auto replica = context.store.consensus()) {
-      none.down =
-          FindDownMembers(*context.store.view()->cluster, replica->status(), context.data.census);
+      none.down = supervisor::FindDownMembers(*context.store.view()->cluster, replica->status(),
+                                              context.data.census);
     }
     return ReplyWithReadVerdict(call, "", none);
   }
-  VerdictRequest request{parameters.Node("node"), parameters.Number("start"),
-                         ParseUnsigned(call->Parameter("known"))};
+  supervisor::VerdictRequest request{parameters.Node("node"), parameters.Number("start"),
+                                     ParseUnsigned(call->Parameter("known"))};
   if (!parameters.Accept()) return;
-  request.done = [call](const Result<ReadVerdict>& verdict) {
+  request.done = [call](const Result<supervisor::ReadVerdict>& verdict) {
     if (!verdict) return call->Fail(verdict.error());
     ReplyWithReadVerdict(call, std::to_string(verdict->id), *verdict);
   };

@@ -11,10 +11,10 @@
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
 #include "server/api/shards/jobs_json.h"
-#include "server/census/census.h"
-#include "server/shards/driver/job_driver.h"
-#include "server/shards/orders/self_healer.h"
 #include "store/execute_and_wait.h"
+#include "supervisor/census/census.h"
+#include "supervisor/jobs/driver/job_driver.h"
+#include "supervisor/jobs/orders/self_healer.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -28,7 +28,7 @@ void AnswerJob(const CallPtr& call, model::JobId id, const TaskPage& page) {
     return call->Fail(404, "job " + std::to_string(id.value()) +
                                (is_past ? " has left the history" : " does not exist"));
   }
-  const JobDriver& driver = context.jobs.starter.driver();
+  const supervisor::JobDriver& driver = context.jobs.starter.driver();
   const TaskActivity activity = driver.Activity(id);
   boost::json::object out =
       JobJson(*job, activity, driver.Transfers(id), driver.IsBlocked(id), context.clock.WallNow());
@@ -39,7 +39,7 @@ void AnswerJob(const CallPtr& call, model::JobId id, const TaskPage& page) {
 void AnswerJobList(const CallPtr& call) {
   const ApiContext& context = call->context();
   const auto cluster = context.store.view()->cluster;
-  const JobDriver& driver = context.jobs.starter.driver();
+  const supervisor::JobDriver& driver = context.jobs.starter.driver();
   boost::json::array jobs;
   for (const auto& job : std::views::reverse(model::JobsOf(*cluster).jobs)) {
     jobs.push_back(JobJson(*job, driver.Activity(job->id), driver.Transfers(job->id),
@@ -140,9 +140,9 @@ void ShowCopies(const CallPtr& call) {
   if (!JobParameters(call).Accept()) return;
   OnBulkWorker(call, [call] {
     const ApiContext& context = call->context();
-    call->Json(boost::json::serialize(
-        CopiesJson(*context.store.view()->cluster, *context.data.census.report(),
-                   std::bind_front(&JobDriver::Transfers, &context.jobs.starter.driver()))));
+    call->Json(boost::json::serialize(CopiesJson(
+        *context.store.view()->cluster, *context.data.census.report(),
+        std::bind_front(&supervisor::JobDriver::Transfers, &context.jobs.starter.driver()))));
   });
 }
 

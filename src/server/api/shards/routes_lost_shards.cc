@@ -17,7 +17,7 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
-#include "server/census/shard_notes.h"
+#include "supervisor/census/shard_notes.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -29,13 +29,13 @@ void GiveUp(const CallPtr& call, std::vector<ShardId> shards, bool is_dry_run) {
     return FailJobRequest(call, level.error());
   }
   const auto cluster = context.store.view()->cluster;
-  const std::vector<ShardId> lost = LostShards(*cluster);
+  const std::vector<ShardId> lost = supervisor::LostShards(*cluster);
   if (shards.empty()) shards = lost;
   shards.resize(std::min(shards.size(), model::kTasksPerJobMax));
   boost::json::array listed;
   for (const ShardId id : shards) {
     const model::ShardView shard = model::FindShard(*cluster, id);
-    if (!shard || !(std::ranges::binary_search(lost, id) || IsGivenUp(*cluster, id))) {
+    if (!shard || !(std::ranges::binary_search(lost, id) || supervisor::IsGivenUp(*cluster, id))) {
       return call->Fail(409, "shard " + std::to_string(id.value()) +
                                  " is not recorded as lost, so nothing was given up; "
                                  "influxd-ctl status lists the lost shards");

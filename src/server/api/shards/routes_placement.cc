@@ -20,10 +20,10 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
-#include "server/census/census.h"
-#include "server/placement/capacity.h"
-#include "server/placement/plan_notes.h"
 #include "store/execute_and_wait.h"
+#include "supervisor/census/census.h"
+#include "supervisor/placement/capacity.h"
+#include "supervisor/placement/plan_notes.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -81,14 +81,14 @@ boost::json::object PlacementJson(const model::Cluster& cluster, const std::stri
   for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
     addresses.emplace(node.id, node.tcp_address);
   }
-  const auto jobs = placement::JobsChangingOwners(cluster);
+  const auto jobs = supervisor::placement::JobsChangingOwners(cluster);
   boost::json::array databases;
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
     if (model::IsBarrier(database) || (!only.empty() && database.name != only)) return;
     boost::json::object entry = DatabasePlacementJson(rules, addresses, database);
     if (const auto job = jobs.find(database.name); job != jobs.end()) {
       entry["job"] = job->second.value();
-    } else if (entry["split"] == true && placement::LacksReplicas(cluster, database)) {
+    } else if (entry["split"] == true && supervisor::placement::LacksReplicas(cluster, database)) {
       entry["lacks-replicas"] = true;
     }
     databases.push_back(std::move(entry));
@@ -102,10 +102,11 @@ boost::json::array PossibleHomesJson(const model::Cluster& cluster, std::uint64_
   const model::Placement& marks = model::PlacementOf(cluster);
   boost::json::array out;
   for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
-    if (marks.MarksOf(node.id).is_draining || placement::IsMarkedFull(cluster, node.id)) continue;
+    if (marks.MarksOf(node.id).is_draining || supervisor::placement::IsMarkedFull(cluster, node.id))
+      continue;
     boost::json::object home{
         {"id", node.id.value()}, {"tcpAddr", node.tcp_address}, {"zone", marks.ZoneOf(node.id)}};
-    if (const auto capacity = placement::CapacityOf(cluster, node.id)) {
+    if (const auto capacity = supervisor::placement::CapacityOf(cluster, node.id)) {
       home["bytes-max"] = *capacity / 100 * percent;
     }
     out.push_back(std::move(home));

@@ -16,9 +16,9 @@
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
 #include "server/api/shards/jobs_json.h"
-#include "server/placement/capacity.h"
-#include "server/shards/driver/job_driver.h"
 #include "store/execute_and_wait.h"
+#include "supervisor/jobs/driver/job_driver.h"
+#include "supervisor/placement/capacity.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -30,7 +30,7 @@ void CancelDrain(const CallPtr& call, NodeId node, bool is_dry_run) {
   std::vector<model::Command> commands;
   boost::json::array jobs;
   for (const auto& job : model::JobsOf(*cluster).jobs) {
-    if (!IsActiveDrainOf(*job, node)) continue;
+    if (!supervisor::IsActiveDrainOf(*job, node)) continue;
     jobs.emplace_back(job->id.value());
     commands.emplace_back(model::SetJobState{job->id, model::JobState::kCancelling});
   }
@@ -66,7 +66,7 @@ boost::json::object LabelsAfter(const model::Cluster& cluster, const model::SetN
 /// Clears the mark of a full disk, if the node has it, and then responds with `body`.
 void UnmarkFull(const CallPtr& call, NodeId node, const std::string& body) {
   store::Store& store = call->context().store;
-  if (!placement::IsMarkedFull(*store.view()->cluster, node)) return call->Json(body);
+  if (!supervisor::placement::IsMarkedFull(*store.view()->cluster, node)) return call->Json(body);
   store.ExecuteOwn(model::NoteNode{node, model::NodeCondition::kFull, false}, call->origin(),
                    [call, body](const Result<store::Executed>& done) {
                      if (!done) return FailJobRequest(call, done.error());
@@ -77,27 +77,29 @@ void UnmarkFull(const CallPtr& call, NodeId node, const std::string& body) {
 
 }  // namespace
 
-void SubmitOrder(const CallPtr& call, JobParameters* parameters, ShardOrder order) {
+void SubmitOrder(const CallPtr& call, JobParameters* parameters, supervisor::ShardOrder order) {
   order.is_dry_run = parameters->Flag("dry-run");
   order.request_id = parameters->RequestId();
   order.origin = call->origin();
   const std::size_t limit = parameters->Limit();
   if (!parameters->Accept()) return;
-  call->context().jobs.starter.Submit(order, [call, order, limit](Result<PlannedJob> planned) {
-    if (!planned) return FailJobRequest(call, planned.error());
-    if (order.shard && !planned->plan.refusals.empty()) {
-      return call->Fail(409, "cannot " + std::string(model::Name(JobKindOf(order.kind))) +
-                                 " shard " + std::to_string(order.shard->value()) + ": " +
-                                 planned->plan.refusals.front().reason);
-    }
-    boost::json::object plan = PlanJson(order, *planned, limit);
-    if (order.kind == OrderKind::kDrain &&
-        call->context().data.leases.CheckStop(order.nodes.front()).stop ==
-            QuerierStop::kHandingOver) {
-      plan["hands-over-queries"] = true;
-    }
-    call->Json(boost::json::serialize(plan));
-  });
+  call->context().jobs.starter.Submit(
+      order, [call, order, limit](Result<supervisor::PlannedJob> planned) {
+        if (!planned) return FailJobRequest(call, planned.error());
+        if (order.shard && !planned->plan.refusals.empty()) {
+          return call->Fail(409, "cannot " +
+                                     std::string(model::Name(supervisor::JobKindOf(order.kind))) +
+                                     " shard " + std::to_string(order.shard->value()) + ": " +
+                                     planned->plan.refusals.front().reason);
+        }
+        boost::json::object plan = PlanJson(order, *planned, limit);
+        if (order.kind == supervisor::OrderKind::kDrain &&
+            call->context().data.leases.CheckStop(order.nodes.front()).stop ==
+                QuerierStop::kHandingOver) {
+          plan["hands-over-queries"] = true;
+        }
+        call->Json(boost::json::serialize(plan));
+      });
 }
 
 void MoveShard(const CallPtr& call) {
@@ -105,12 +107,13 @@ void MoveShard(const CallPtr& call) {
   const NodeId source = parameters.Node("src");
   const NodeId destination = parameters.Node("dest");
   if (source == destination) parameters.Reject("dest and src are the same");
-  SubmitOrder(call, &parameters, {OrderKind::kMove, {source, destination}, parameters.Shard()});
+  SubmitOrder(call, &parameters,
+              {supervisor::OrderKind::kMove, {source, destination}, parameters.Shard()});
 }
 
 void Rebalance(const CallPtr& call) {
   JobParameters parameters(call);
-  ShardOrder order{OrderKind::kRebalance};
+  supervisor::ShardOrder order{supervisor::OrderKind::kRebalance};
   order.database = call->Parameter("db");
   if (parameters.Has("db") &&
       model::FindDatabase(*call->context().store.view()->cluster, order.database) == nullptr) {
@@ -126,7 +129,8 @@ void ClearFull(const CallPtr& call) {
   const NodeId node = parameters.Node("node");
   const bool is_dry_run = parameters.Flag("dry-run");
   if (!parameters.Accept()) return;
-  const bool was_full = placement::IsMarkedFull(*call->context().store.view()->cluster, node);
+  const bool was_full =
+      supervisor::placement::IsMarkedFull(*call->context().store.view()->cluster, node);
   const std::string body = boost::json::serialize(
       boost::json::object{{"node", node.value()}, {"dry-run", is_dry_run}, {"was-full", was_full}});
   if (is_dry_run) return call->Json(body);
@@ -137,7 +141,7 @@ void Drain(const CallPtr& call) {
   JobParameters parameters(call);
   const NodeId node = parameters.Node("node");
   if (!parameters.Flag("cancel")) {
-    return SubmitOrder(call, &parameters, {OrderKind::kDrain, {node}});
+    return SubmitOrder(call, &parameters, {supervisor::OrderKind::kDrain, {node}});
   }
   const bool is_dry_run = parameters.Flag("dry-run");
   if (!parameters.Accept()) return;
@@ -146,14 +150,14 @@ void Drain(const CallPtr& call) {
 
 void Heal(const CallPtr& call) {
   JobParameters parameters(call);
-  ShardOrder order{OrderKind::kHeal};
+  supervisor::ShardOrder order{supervisor::OrderKind::kHeal};
   if (parameters.Has("node")) order.nodes.push_back(parameters.Node("node"));
   SubmitOrder(call, &parameters, std::move(order));
 }
 
 void CompareReplicas(const CallPtr& call) {
   JobParameters parameters(call);
-  ShardOrder order{OrderKind::kCompare};
+  supervisor::ShardOrder order{supervisor::OrderKind::kCompare};
   if (parameters.Has("shard")) order.shard = parameters.Shard();
   const std::string list = call->Parameter("shards");
   for (std::size_t begin = 0; parameters.Has("shards") && begin <= list.size();) {
@@ -171,7 +175,7 @@ void CompareReplicas(const CallPtr& call) {
 
 void RepairReplicas(const CallPtr& call) {
   JobParameters parameters(call);
-  ShardOrder order{OrderKind::kRepair};
+  supervisor::ShardOrder order{supervisor::OrderKind::kRepair};
   if (parameters.Flag("all") == parameters.Has("shard")) {
     parameters.Reject("give either 'shard' or 'all=true'");
   }
@@ -198,15 +202,17 @@ void ChangeNodeLabels(const CallPtr& call) {
                       "a node has at most " + std::to_string(model::kLabelsPerNodeMax) + " labels");
   }
   boost::json::object reply{{"node", node.value()}, {"dry-run", is_dry_run}, {"labels", labels}};
-  const std::string capacity = http::JsonText(labels, placement::kCapacityLabel);
-  if (!capacity.empty() && !placement::ParseCapacity(capacity)) {
-    reply["warning"] = placement::CapacityWarning("node " + std::to_string(node.value()), capacity);
+  const std::string capacity = http::JsonText(labels, supervisor::placement::kCapacityLabel);
+  if (!capacity.empty() && !supervisor::placement::ParseCapacity(capacity)) {
+    reply["warning"] =
+        supervisor::placement::CapacityWarning("node " + std::to_string(node.value()), capacity);
   }
   const std::string body = boost::json::serialize(reply);
   if (is_dry_run) return call->Json(body);
   // Declaring a capacity clears the mark of a full disk, because plans then stay within it.
   const bool declares = std::ranges::any_of(change->set, [](const model::NodeLabel& label) {
-    return label.key == placement::kCapacityLabel && placement::ParseCapacity(label.value);
+    return label.key == supervisor::placement::kCapacityLabel &&
+           supervisor::placement::ParseCapacity(label.value);
   });
   const auto on_changed = [call, body, node, declares](const Result<store::Executed>& done) {
     if (!done) return FailJobRequest(call, done.error());

@@ -9,8 +9,8 @@
 
 #include "base/os/waiting.h"
 #include "server/api/routes.h"
-#include "server/census/census.h"
-#include "server/fitness/live_readiness.h"
+#include "supervisor/census/census.h"
+#include "supervisor/fitness/live_readiness.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -24,7 +24,7 @@ constexpr std::size_t kReadinessNameBytesMax = 300;
 constexpr int kGetsNoClientsStatus = 409;
 
 /// For the data node with this TCP address, HTTP address or id.
-fitness::Readiness OwnReadiness(const ApiContext& context, const std::string& name) {
+supervisor::fitness::Readiness OwnReadiness(const ApiContext& context, const std::string& name) {
   // Read the report before the metadata. Then, if the report no longer shows a displaced copy, the
   // metadata already has its refill.
   const auto report = context.data.census.report();
@@ -36,7 +36,7 @@ fitness::Readiness OwnReadiness(const ApiContext& context, const std::string& na
       asked = node.id;
     }
   }
-  const fitness::Evidence evidence{*report, *cluster, context.clock.WallNow()};
+  const supervisor::fitness::Evidence evidence{*report, *cluster, context.clock.WallNow()};
   return context.member.leadership().is_serving
              ? ReadinessNow(context.data.census, evidence, asked)
              : ReadinessWithoutLeader(context.data.census, evidence, asked, context.clock.Now());
@@ -44,17 +44,17 @@ fitness::Readiness OwnReadiness(const ApiContext& context, const std::string& na
 
 /// Such a server may have neither a leader nor the record yet, although the cluster has both.
 bool HasJustOpened(const ApiContext& context) {
-  return context.clock.Now() < context.opened_at + fitness::kRefusalWithoutLeaderMax;
+  return context.clock.Now() < context.opened_at + supervisor::fitness::kRefusalWithoutLeaderMax;
 }
 
 /// Blocks until the deadline at most.
-fitness::Readiness AskForReadiness(const ApiContext& context, const std::string& name,
-                                   Deadline deadline) {
-  using enum fitness::Readiness::Kind;
+supervisor::fitness::Readiness AskForReadiness(const ApiContext& context, const std::string& name,
+                                               Deadline deadline) {
+  using enum supervisor::fitness::Readiness::Kind;
   while (true) {
-    fitness::Readiness answer;
+    supervisor::fitness::Readiness answer;
     if (const std::string leader = context.member.LeaderAddress().http; !leader.empty()) {
-      answer = fitness::ParseReadiness(
+      answer = supervisor::fitness::ParseReadiness(
           context.membership.peers.DataNodeReadiness(leader, name, deadline).value_or(""));
     }
     if (answer.kind == kUndecided) answer = OwnReadiness(context, name);
@@ -66,7 +66,7 @@ fitness::Readiness AskForReadiness(const ApiContext& context, const std::string&
   }
 }
 
-void ReplyReadiness(const CallPtr& call, fitness::Readiness readiness) {
+void ReplyReadiness(const CallPtr& call, supervisor::fitness::Readiness readiness) {
   const boost::json::object body{{"ready", readiness.gets_clients()},
                                  {"reason", std::string(Name(readiness))}};
   call->Reply(readiness.gets_clients() ? 200 : kGetsNoClientsStatus, "application/json",

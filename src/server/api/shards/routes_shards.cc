@@ -10,8 +10,8 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/truncation.h"
-#include "server/census/census.h"
-#include "server/fitness/standing.h"
+#include "supervisor/census/census.h"
+#include "supervisor/fitness/standing.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -41,7 +41,7 @@ bool IsOwner(const model::Cluster& cluster, ShardId shard, NodeId node) {
   return found && found.owners->Contains(node);
 }
 
-void AnswerStatus(const CallPtr& call, const Result<Completion>& status) {
+void AnswerStatus(const CallPtr& call, const Result<supervisor::Completion>& status) {
   if (status) return ReplyCompleted(call, *status);
   const ErrorCode code = status.error().code;
   const bool is_ours = code == ErrorCode::kNotLeader || code == ErrorCode::kUnknownOutcome ||
@@ -84,7 +84,7 @@ void RemoveShard(const CallPtr& call) {
   }
   const auto shard = CheckedShard(call);
   if (!shard) return;
-  const Force force = ForceOf(call);
+  const supervisor::Force force = ForceOf(call);
   if (!call->context().member.leadership().is_serving) return call->RedirectToLeader();
   OnCopyWorker(call, [call, from = std::move(from), shard = *shard, force] {
     AnswerStatus(call, call->context().data.shards.Remove(from, shard, force, call->origin()));
@@ -98,8 +98,8 @@ void TruncateShards(const CallPtr& call) {
   const std::int64_t at = ClampedSum(call->context().clock.WallNow().unix_nanos, delay->count());
   const auto before = call->context().store.view()->cluster;
   const auto report = call->context().data.census.report();
-  const std::string refusal =
-      WhyNotTruncate(fitness::Judge(fitness::Evidence{*report, *before}), at);
+  const std::string refusal = WhyNotTruncate(
+      supervisor::fitness::Judge(supervisor::fitness::Evidence{*report, *before}), at);
   if (!refusal.empty()) return call->Fail(400, refusal);
   const auto on_truncated = [call, at, before](const Result<store::Executed>& executed) {
     if (!executed) return call->Fail(executed.error());

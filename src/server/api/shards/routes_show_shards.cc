@@ -72,7 +72,7 @@ void ShowShards(const CallPtr& call) {
       return call->Fail(503, "too many requests to data nodes are queued; retry later");
     if (!*held) return call->Fail(held->error());
     ShardSelection verbose = asked;
-    verbose.held = std::shared_ptr<const Inventory>(held, &**held);
+    verbose.held = std::shared_ptr<const supervisor::Inventory>(held, &**held);
     ReplyShards(call, std::move(verbose));
   });
 }

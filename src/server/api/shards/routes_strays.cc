@@ -11,21 +11,21 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
-#include "server/census/census.h"
-#include "server/shards/orders/job_starter.h"
+#include "supervisor/census/census.h"
+#include "supervisor/jobs/orders/job_starter.h"
 
 namespace almanac::server::routes {
 namespace {
 
 constexpr std::size_t kUnownedListedMax = 10'000;
 
-boost::json::object UnownedCopiesJson(const CensusReport& report) {
+boost::json::object UnownedCopiesJson(const supervisor::CensusReport& report) {
   boost::json::array copies;
   boost::json::array unlisted;
   std::size_t total = 0;
-  for (const DataNodeReport& node : report.nodes) {
+  for (const supervisor::DataNodeReport& node : report.nodes) {
     if (!node.is_listed()) unlisted.emplace_back(node.node.tcp_address);
-    for (const UnownedCopy& copy : node.unowned) {
+    for (const supervisor::UnownedCopy& copy : node.unowned) {
       if (++total > kUnownedListedMax) continue;
       const model::ShardView shard = model::FindShard(*report.cluster, copy.shard);
       copies.push_back(
@@ -41,9 +41,9 @@ boost::json::object UnownedCopiesJson(const CensusReport& report) {
   return {{"total", total}, {"copies", std::move(copies)}, {"unlisted-nodes", std::move(unlisted)}};
 }
 
-void OrderStrays(const CallPtr& call, OrderKind kind) {
+void OrderStrays(const CallPtr& call, supervisor::OrderKind kind) {
   JobParameters parameters(call);
-  ShardOrder order{kind, {parameters.Node("node")}};
+  supervisor::ShardOrder order{kind, {parameters.Node("node")}};
   std::vector<ShardId>& shards = order.strays;
   const std::string list = call->Parameter("shards");
   for (const auto word : std::views::split(list, ',')) {
@@ -71,8 +71,8 @@ void ShowStrays(const CallPtr& call) {
   });
 }
 
-void MergeStrays(const CallPtr& call) { OrderStrays(call, OrderKind::kMergeStrays); }
+void MergeStrays(const CallPtr& call) { OrderStrays(call, supervisor::OrderKind::kMergeStrays); }
 
-void DeleteStrays(const CallPtr& call) { OrderStrays(call, OrderKind::kDeleteStrays); }
+void DeleteStrays(const CallPtr& call) { OrderStrays(call, supervisor::OrderKind::kDeleteStrays); }
 
 }  // namespace almanac::server::routes

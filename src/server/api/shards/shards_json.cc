@@ -109,7 +109,7 @@ void ShardsJson::AddOwners(const model::Shard& shard, std::string& out) const {
 }
 
 void ShardsJson::AddDetails(ShardId shard, NodeId owner, std::string& out) const {
-  const Inventory* const inventory = listing_.held.get();
+  const supervisor::Inventory* const inventory = listing_.held.get();
   if (inventory == nullptr) {
     out.append(R"(,"state":"","last-modified":")")
         .append(kGoZeroTime)

@@ -16,7 +16,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "model/cluster.h"
-#include "server/census/inventory.h"
+#include "supervisor/census/inventory.h"
 
 namespace almanac::server {
 
@@ -27,7 +27,7 @@ struct ShardSelection {
   std::string policy = {};
   std::optional<NodeId> owner = {};
   /// What the data nodes say; null if they were not asked.
-  std::shared_ptr<const Inventory> held = nullptr;
+  std::shared_ptr<const supervisor::Inventory> held = nullptr;
   /// An owner that listed nothing shows why, instead of the reference's "not found".
   bool with_failures = false;
 };

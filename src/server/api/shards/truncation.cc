@@ -9,7 +9,7 @@
 #include "base/text/quantities.h"
 #include "model/events/event.h"
 #include "model/queries/query_reach.h"
-#include "server/census/shard_notes.h"
+#include "supervisor/census/shard_notes.h"
 
 namespace almanac::server {
 namespace {
@@ -20,9 +20,11 @@ constexpr std::size_t kRewritingQueriesNamed = 10;
 std::vector<const model::ShardGroup*> GroupsCutAt(const model::Cluster& before,
                                                   model::UnixNanos at) {
   std::vector<const model::ShardGroup*> cut;
-  ForEachKeptGroup(before, [&](const auto&, const auto&, const model::ShardGroup& group) {
-    if (group.effective_end() > std::max(at, group.start_time)) cut.push_back(&group);
-  });
+  supervisor::ForEachKeptGroup(before,
+                               [&](const auto&, const auto&, const model::ShardGroup& group) {
+                                 if (group.effective_end() > std::max(at, group.start_time))
+                                   cut.push_back(&group);
+                               });
   return cut;
 }
 
@@ -33,14 +35,15 @@ bool RewritesResults(const model::QueryReach& query) {
 }
 
 /// The listings do not tell the times of a group's points.
-std::string WarnOfCutPoints(Census* census, const model::Cluster& before, model::UnixNanos at) {
+std::string WarnOfCutPoints(supervisor::Census* census, const model::Cluster& before,
+                            model::UnixNanos at) {
   const std::vector<const model::ShardGroup*> cut = GroupsCutAt(before, at);
   if (cut.empty()) return "";
   const auto report = census != nullptr ? census->Refresh().value_or(nullptr) : nullptr;
   const auto has_points = [&](const model::Shard& shard) {
-    if (!report || HasHadPoints(before, shard.id)) return true;
-    return std::ranges::any_of(report->nodes, [&](const DataNodeReport& node) {
-      const ListedCopy* copy = node.listing ? node.listing->Find(shard.id) : nullptr;
+    if (!report || supervisor::HasHadPoints(before, shard.id)) return true;
+    return std::ranges::any_of(report->nodes, [&](const supervisor::DataNodeReport& node) {
+      const supervisor::ListedCopy* copy = node.listing ? node.listing->Find(shard.id) : nullptr;
       return copy != nullptr && copy->has_points();
     });
   };
@@ -72,7 +75,8 @@ std::string WarnOfRewritingQueries(const model::Cluster& before, model::UnixNano
          "docs/data_nodes.md#truncate-shards-can-duplicate-later-points";
 }
 
-std::string WarnOfTruncation(Census* census, const model::Cluster& before, model::UnixNanos at) {
+std::string WarnOfTruncation(supervisor::Census* census, const model::Cluster& before,
+                             model::UnixNanos at) {
   const std::string points = WarnOfCutPoints(census, before, at);
   const std::string queries = WarnOfRewritingQueries(before, at);
   return points + (points.empty() || queries.empty() ? "" : "; ") + queries;

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "model/cluster.h"
-#include "server/census/census.h"
+#include "supervisor/census/census.h"
 
 namespace almanac::server {
 
@@ -19,7 +19,7 @@ namespace almanac::server {
 
 /// That warning, after one about the groups that have points. Empty if neither applies. It lists
 /// the data nodes, and therefore blocks, unless `census` is null.
-[[nodiscard]] std::string WarnOfTruncation(Census* census, const model::Cluster& before,
+[[nodiscard]] std::string WarnOfTruncation(supervisor::Census* census, const model::Cluster& before,
                                            model::UnixNanos at);
 
 }  // namespace almanac::server

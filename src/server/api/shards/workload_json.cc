@@ -12,7 +12,7 @@
 namespace almanac::server {
 namespace {
 
-boost::json::object WorkloadJson(const Workload& workload) {
+boost::json::object WorkloadJson(const supervisor::Workload& workload) {
   boost::json::object out{{"series", workload.series},
                           {"handoff_bytes", workload.handoff_bytes},
                           {"handoff_queues", workload.handoff_queues}};
@@ -25,13 +25,13 @@ boost::json::object WorkloadJson(const Workload& workload) {
   return out;
 }
 
-boost::json::object SizeJson(const NamedSize& size) {
+boost::json::object SizeJson(const supervisor::NamedSize& size) {
   return {{"name", size.name}, {"bytes", size.bytes}, {"all-bytes", size.all_bytes}};
 }
 
 }  // namespace
 
-void AddNodeObservations(const ClusterFacts& facts, const DataNodeReport& node,
+void AddNodeObservations(const ClusterFacts& facts, const supervisor::DataNodeReport& node,
                          boost::json::object* out) {
   const auto age = [&](Instant asked_at) {
     return std::max(facts.instant - asked_at, Duration::zero()) / std::chrono::seconds(1);
@@ -44,10 +44,10 @@ void AddNodeObservations(const ClusterFacts& facts, const DataNodeReport& node,
   (*out)["workload"] = std::move(workload);
 }
 
-boost::json::array WorkloadHistoryJson(const NodeActivity& activity, WallTime now) {
+boost::json::array WorkloadHistoryJson(const supervisor::NodeActivity& activity, WallTime now) {
   boost::json::array out;
-  for (const Workload& sample : activity.history) {
-    if (now.unix_nanos - sample.time.unix_nanos > kHistorySpan.count()) continue;
+  for (const supervisor::Workload& sample : activity.history) {
+    if (now.unix_nanos - sample.time.unix_nanos > supervisor::kHistorySpan.count()) continue;
     boost::json::object one = WorkloadJson(sample);
     one["time"] = FormatGoTime(sample.time);
     out.push_back(std::move(one));
@@ -55,22 +55,23 @@ boost::json::array WorkloadHistoryJson(const NodeActivity& activity, WallTime no
   return out;
 }
 
-boost::json::object UsageJson(const CensusReport& census, bool has_statistics, std::size_t limit) {
-  auto series = has_statistics ? SeriesOfDatabases(census) : std::nullopt;
-  auto rates = has_statistics ? RatesOfDatabases(census) : std::nullopt;
+boost::json::object UsageJson(const supervisor::CensusReport& census, bool has_statistics,
+                              std::size_t limit) {
+  auto series = has_statistics ? supervisor::SeriesOfDatabases(census) : std::nullopt;
+  auto rates = has_statistics ? supervisor::RatesOfDatabases(census) : std::nullopt;
   boost::json::array databases;
-  for (const DatabaseSize& size : census.shards->databases) {
+  for (const supervisor::DatabaseSize& size : census.shards->databases) {
     if (databases.size() == limit) break;
     boost::json::object one = SizeJson(size.total);
     if (rates) one["points-per-second"] = (*rates)[size.total.name];
     if (series) one["series"] = (*series)[size.total.name];
     boost::json::array policies;
-    for (const NamedSize& policy : size.policies) policies.push_back(SizeJson(policy));
+    for (const supervisor::NamedSize& policy : size.policies) policies.push_back(SizeJson(policy));
     one["policies"] = std::move(policies);
     databases.push_back(std::move(one));
   }
   boost::json::array unlisted;
-  for (const DataNodeReport& node : census.nodes) {
+  for (const supervisor::DataNodeReport& node : census.nodes) {
     if (!node.is_listed()) unlisted.emplace_back(node.node.tcp_address);
   }
   return {{"total", census.shards->databases.size()},

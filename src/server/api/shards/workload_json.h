@@ -14,14 +14,15 @@
 namespace almanac::server {
 
 /// Adds `user_bytes`, `listing_age_seconds` and `workload` to a data node of /cluster-status.
-void AddNodeObservations(const ClusterFacts& facts, const DataNodeReport& node,
+void AddNodeObservations(const ClusterFacts& facts, const supervisor::DataNodeReport& node,
                          boost::json::object* out);
 
 /// The samples of the last hour, oldest first.
-[[nodiscard]] boost::json::array WorkloadHistoryJson(const NodeActivity& activity, WallTime now);
+[[nodiscard]] boost::json::array WorkloadHistoryJson(const supervisor::NodeActivity& activity,
+                                                     WallTime now);
 
 /// The response of GET /usage, with the `limit` largest databases.
-[[nodiscard]] boost::json::object UsageJson(const CensusReport& census, bool has_statistics,
-                                            std::size_t limit);
+[[nodiscard]] boost::json::object UsageJson(const supervisor::CensusReport& census,
+                                            bool has_statistics, std::size_t limit);
 
 }  // namespace almanac::server

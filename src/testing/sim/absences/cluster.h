@@ -19,8 +19,8 @@
 
 #include "model/conditions/evidence.h"
 #include "model/lookups.h"
-#include "server/fitness/live_readiness.h"
 #include "store/execute_and_wait.h"
+#include "supervisor/fitness/live_readiness.h"
 #include "testing/sim/absences/server.h"
 #include "wire/command_codec.h"
 #include "wire/entry_codec.h"
@@ -74,12 +74,12 @@ class SimCluster {
   }
   [[nodiscard]] bool IsRunning(Endpoint server) const { return running_.contains(server); }
   /// There must be a leader.
-  [[nodiscard]] std::shared_ptr<const server::CensusReport> report() const {
+  [[nodiscard]] std::shared_ptr<const supervisor::CensusReport> report() const {
     return running_.at(leader_)->census().report();
   }
   [[nodiscard]] bool IsMarked(const Host& host) const {
     return host.disk.markers.contains(
-        datanode::MarkerOf(server::RecordedEpoch(*metadata(), host.id)));
+        datanode::MarkerOf(supervisor::RecordedEpoch(*metadata(), host.id)));
   }
 
   /// Waits for a leader.
@@ -90,12 +90,13 @@ class SimCluster {
   }
 
   /// The answer of GET /data-ready. Without a leader, the server that has run longest answers.
-  [[nodiscard]] server::fitness::Readiness ReadinessOf(const Host& host) const {
+  [[nodiscard]] supervisor::fitness::Readiness ReadinessOf(const Host& host) const {
     if (running_.empty()) return {};
-    const server::Census& census = running_.at(leader_ != 0 ? leader_ : OldestServer())->census();
+    const supervisor::Census& census =
+        running_.at(leader_ != 0 ? leader_ : OldestServer())->census();
     const auto report = census.report();
     const auto cluster = metadata();
-    const server::fitness::Evidence evidence{*report, *cluster, world_.clock().WallNow()};
+    const supervisor::fitness::Evidence evidence{*report, *cluster, world_.clock().WallNow()};
     return leader_ != 0 ? ReadinessNow(census, evidence, host.id)
                         : ReadinessWithoutLeader(census, evidence, host.id, world_.clock().Now());
   }
@@ -105,7 +106,7 @@ class SimCluster {
   [[nodiscard]] bool DelaysUndecided() const {
     return leader_ == 0 && !running_.empty() &&
            world_.clock().Now() < running_.at(OldestServer())->started_at() +
-                                      server::fitness::kRefusalWithoutLeaderMax;
+                                      supervisor::fitness::kRefusalWithoutLeaderMax;
   }
 
   /// Whether the disk has its marker and needs no refill. Both need a leader.
@@ -122,9 +123,7 @@ class SimCluster {
     host.StartNode();
     Every(Between(world_.random(), seconds(1), seconds(4)), [this, &host] { HandOff(host); });
     Every(seconds(5), [this, &host] {
-      server::Announcement announcement;
-      announcement.tcp_address = host.tcp();
-      if (TakesWrites(host)) CHECK(announcements_.Hear(announcement).has_value());
+      if (TakesWrites(host)) host.announced_until = world_.clock().Now() + seconds(30);
     });
     return host;
   }
@@ -167,8 +166,8 @@ class SimCluster {
   }
   void StartServer(Endpoint number) {
     Server* server = running_[number] =
-        &servers_.emplace_back(ServerEnvironment{world_, announcements_, hosts, settings_},
-                               RaftId(number), std::bind_front(&SimCluster::Order, this));
+        &servers_.emplace_back(ServerEnvironment{world_, hosts, settings_}, RaftId(number),
+                               std::bind_front(&SimCluster::Order, this));
     server->replica().Start(*operator_.store().TakeSnapshot(), last_index_, term_);
     server->replica().Follow(RaftId(leader_), term_);
     http_.Place(ServerAddress(number), number);
@@ -296,8 +295,6 @@ class SimCluster {
   LogIndex last_index_{1};
   Term term_{1};
   Instant elected_at_{};
-  server::AnnouncementTable announcements_{"", seconds(30), world_.clock(),
-                                           [] { return server::AnnouncementTable::Addresses(); }};
   std::list<Server> servers_;
   std::map<Endpoint, Server*> running_;
   Endpoint leader_ = 0;  ///< 0 during an election.

@@ -14,7 +14,7 @@
 
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "server/census/copy_review.h"
+#include "supervisor/census/copy_review.h"
 #include "testing/sim/absences/doubt_checker.h"
 
 namespace almanac::testing::sim::absences {
@@ -67,10 +67,10 @@ class CopyScenario {
   }
 
   void RunLoss() {
-    using server::fitness::Purpose;
+    using supervisor::fitness::Purpose;
     Host& victim = host(0);
     const bool has_files =
-        server::HistoryOfFiles(*cluster_.metadata(), victim.id, kShard).has_had_files;
+        supervisor::HistoryOfFiles(*cluster_.metadata(), victim.id, kShard).has_had_files;
     const auto loss = static_cast<Loss>(world_.random().Below(has_files ? 4 : 3));
     const bool do_servers_die = Chance(0.7);
     SetWrites(Chance(0.7));

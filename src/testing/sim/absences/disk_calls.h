@@ -10,13 +10,13 @@
 #include <stop_token>
 #include <string>
 
-#include "server/shards/copies/shard_copies.h"
-#include "server/shards/disks/return_watch.h"
+#include "supervisor/copies/shard_copies.h"
+#include "supervisor/disks/return_watch.h"
 #include "testing/sim/absences/host.h"
 
 namespace almanac::testing::sim::absences {
 
-inline server::DiskCalls CallsTo(std::deque<Host>& hosts) {
+inline supervisor::DiskCalls CallsTo(std::deque<Host>& hosts) {
   const auto reach = [&hosts](const std::string& address) {
     Host& host = HostAt(hosts, address);
     return host.Reach(address, datanode::kSilenceMax).map([&] { return &host.disk; });
@@ -47,17 +47,18 @@ inline server::DiskCalls CallsTo(std::deque<Host>& hosts) {
           }};
 }
 
-class Copies final : public server::copies::ShardCopies {
+class Copies final : public supervisor::copies::ShardCopies {
  public:
-  using Outcome = server::copies::Outcome;
-  using Pair = server::copies::Pair;
-  using Progress = server::copies::Progress;
-  using Shard = server::copies::ShardIdentity;
+  using Outcome = supervisor::copies::Outcome;
+  using Pair = supervisor::copies::Pair;
+  using Progress = supervisor::copies::Progress;
+  using Shard = supervisor::copies::ShardIdentity;
 
   Copies(std::deque<Host>& hosts, const Clock& clock) : hosts_(hosts), clock_(clock) {}
 
-  server::copies::MergeReport Merge(const Pair& pair, const server::copies::MergeOptions& options,
-                                    Progress&, std::stop_token stop) override {
+  supervisor::copies::MergeReport Merge(const Pair& pair,
+                                        const supervisor::copies::MergeOptions& options, Progress&,
+                                        std::stop_token stop) override {
     const auto source = Reach(pair.source, stop);
     const auto destination = Reach(pair.destination, stop);
     if (!source || !destination) return {Outcome::kRetry};
@@ -68,19 +69,19 @@ class Copies final : public server::copies::ShardCopies {
     }
     const Points read = (*source)->PointsOf(shard);
     const Points missing = read & ~(*destination)->PointsOf(shard);
-    server::copies::MergeReport report{
+    supervisor::copies::MergeReport report{
         .outcome = Outcome::kDone, .missing = missing.count(), .source_version = read.to_string()};
     if (!Reach(pair.source, stop)) return {Outcome::kRetry};
-    if (options.mode == server::copies::Mode::kCompare || missing.none()) return report;
+    if (options.mode == supervisor::copies::Mode::kCompare || missing.none()) return report;
     if (!Reach(pair.destination, stop)) return {Outcome::kRetry};
     report.has_created = !(*destination)->copies.contains(shard);
     if (!(*destination)->Write(shard, missing, clock_.WallNow())) return {Outcome::kRetry};
     report.written = missing.count();
     return report;
   }
-  server::copies::IndexReport CheckIndex(const std::string&, const Shard&,
-                                         server::copies::IndexMode, Progress&,
-                                         std::stop_token) override {
+  supervisor::copies::IndexReport CheckIndex(const std::string&, const Shard&,
+                                             supervisor::copies::IndexMode, Progress&,
+                                             std::stop_token) override {
     return {Outcome::kDone};
   }
 
@@ -89,8 +90,9 @@ class Copies final : public server::copies::ShardCopies {
                              std::stop_token stop) override {
     return Reach(node, stop).map([](Disk* /*disk*/) { return true; });
   }
-  server::copies::UploadReport Upload(const Pair& pair, const server::copies::UploadOptions&,
-                                      Progress&, std::stop_token stop) override {
+  supervisor::copies::UploadReport Upload(const Pair& pair,
+                                          const supervisor::copies::UploadOptions&, Progress&,
+                                          std::stop_token stop) override {
     const auto source = Reach(pair.source, stop);
     if (!source) return {Outcome::kRetry, "", 0, true};
     const ShardId shard = pair.shard.id;

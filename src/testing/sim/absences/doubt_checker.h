@@ -17,7 +17,7 @@
 #include <string>
 #include <utility>
 
-#include "server/census/shard_notes.h"
+#include "supervisor/census/shard_notes.h"
 #include "testing/sim/absences/client.h"
 
 namespace almanac::testing::sim::absences {
@@ -45,18 +45,19 @@ class DoubtChecker {
   /// Call it just before a fault that strikes every copy of the shard.
   void NoteLoss(ShardId shard) { losses_[shard] = {cluster_.shards.at(shard).acknowledged}; }
   [[nodiscard]] bool IsLost(ShardId shard) const {
-    return std::ranges::count(server::LostShards(*cluster_.metadata()), shard) > 0;
+    return std::ranges::count(supervisor::LostShards(*cluster_.metadata()), shard) > 0;
   }
   /// A healthy copy of the shard may be blamed, because another one still counts deleted points.
   void Exempt(ShardId shard) { exempt_.insert(shard); }
 
   /// What the leader says of the copy, including kDamaged. There must be a leader.
-  [[nodiscard]] server::fitness::Conditions ConditionsOf(const Host& host, ShardId shard) const {
+  [[nodiscard]] supervisor::fitness::Conditions ConditionsOf(const Host& host,
+                                                             ShardId shard) const {
     const auto report = cluster_.report();
     const auto metadata = cluster_.metadata();
-    const server::fitness::Judge judge({*report, *metadata, world_.clock().WallNow()});
-    const server::fitness::JudgedShard judged = judge.OfShard(shard);
-    const server::fitness::JudgedCopy* copy = judged.Find(host.id);
+    const supervisor::fitness::Judge judge({*report, *metadata, world_.clock().WallNow()});
+    const supervisor::fitness::JudgedShard judged = judge.OfShard(shard);
+    const supervisor::fitness::JudgedCopy* copy = judged.Find(host.id);
     if (copy == nullptr) return {Condition::kUnlisted};
     return copy->is_damaged ? copy->conditions.With({Condition::kDamaged}) : copy->conditions;
   }
@@ -92,7 +93,7 @@ class DoubtChecker {
   }
 
  private:
-  using Condition = server::fitness::Condition;
+  using Condition = supervisor::fitness::Condition;
 
   struct Harm {
     Points lost;
@@ -101,7 +102,7 @@ class DoubtChecker {
   };
 
   [[nodiscard]] bool IsBlamed(const Host& host, ShardId shard) const {
-    const server::fitness::Conditions is = ConditionsOf(host, shard);
+    const supervisor::fitness::Conditions is = ConditionsOf(host, shard);
     return is.Has(Condition::kUnreadable) ||
            (is.Has(Condition::kDamaged) && cluster_.ReadinessOf(host).bar == Condition::kDamaged);
   }
@@ -143,8 +144,9 @@ class DoubtChecker {
     harm = {harm.lost, is_doubted, is_certain};
     if (!is_doubted || cluster_.leader() == 0) return;
     ++counts_["a committed doubt was judged"];
-    const server::fitness::Conditions is = ConditionsOf(host, shard);
-    Expect(!IsFit(is, server::fitness::Purpose::kStandIn), host, "may stand in despite its doubt");
+    const supervisor::fitness::Conditions is = ConditionsOf(host, shard);
+    Expect(!IsFit(is, supervisor::fitness::Purpose::kStandIn), host,
+           "may stand in despite its doubt");
     Expect(!is_certain || is.HasAny({Condition::kDamaged, Condition::kUnlisted}), host,
            "does not count as damaged, despite its doubt");
   }

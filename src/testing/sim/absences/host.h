@@ -61,6 +61,7 @@ class Host {
   Disk disk;
   std::map<std::pair<NodeId, ShardId>, Handoff> queues;
   Instant takes_handoff_from{};  ///< The senders make no attempt before that.
+  Instant announced_until{};     ///< When its last announcement expires.
   bool fails_next_write = false;
 
   [[nodiscard]] const std::string& name() const { return config_.hostname; }

@@ -116,10 +116,10 @@ class OwedChecker {
   }
 
   /// Whether a load balancer that has kept asking has got a positive answer for the running host.
-  [[nodiscard]] bool IsAdmitted(const Host& host, server::fitness::Readiness readiness) {
+  [[nodiscard]] bool IsAdmitted(const Host& host, supervisor::fitness::Readiness readiness) {
     std::optional<Instant>& since = hosts_[&host].delayed_since;
     if (!host.answers() || !cluster_.DelaysUndecided() ||
-        readiness.kind != server::fitness::Readiness::Kind::kUndecided) {
+        readiness.kind != supervisor::fitness::Readiness::Kind::kUndecided) {
       since.reset();
       return readiness.gets_clients();
     }
@@ -161,11 +161,11 @@ class OwedChecker {
     if (cluster_.leader() == 0) return false;
     const auto report = cluster_.report();
     const auto metadata = cluster_.metadata();
-    const server::fitness::Judge judge(
+    const supervisor::fitness::Judge judge(
         {*report, *metadata, world_.clock().WallNow(), hosts_.at(&host).changed_at});
-    const server::fitness::JudgedShard judged = judge.OfShard(id);
-    const server::fitness::JudgedCopy* copy = judged.Find(host.id);
-    return copy != nullptr && IsFit(copy->conditions, server::fitness::Purpose::kStandIn);
+    const supervisor::fitness::JudgedShard judged = judge.OfShard(id);
+    const supervisor::fitness::JudgedCopy* copy = judged.Find(host.id);
+    return copy != nullptr && IsFit(copy->conditions, supervisor::fitness::Purpose::kStandIn);
   }
 
   // These two return the stated rule that lets the owed node serve, or null.

@@ -87,7 +87,8 @@ class Scenario {
     client_.NoteFault(host, is_silent || (absence >= kEmptyDisk && !cluster_.IsMarked(host)));
     Leave(host, absence);
     if (absence >= kEmptyDisk) {
-      if (server::RecordedEpoch(*cluster_.metadata(), host.id) == 0) client_.NoteUnmarkedLoss(host);
+      if (supervisor::RecordedEpoch(*cluster_.metadata(), host.id) == 0)
+        client_.NoteUnmarkedLoss(host);
       client_.NoteDiskLoss(host);
       host.disk = {};
     }

@@ -17,8 +17,8 @@
 #include <boost/json.hpp>
 
 #include "base/numbers.h"
-#include "daemon/supervisor.h"
 #include "http/form.h"
+#include "supervisor/supervisor.h"
 #include "testing/sim/absences/disk_calls.h"
 #include "testing/sim/absences/replica.h"
 
@@ -33,7 +33,6 @@ struct Settings {
 /// What the servers have in common.
 struct ServerEnvironment {
   SimWorld& world;
-  const server::AnnouncementTable& announcements;
   std::deque<Host>& hosts;
   Settings settings;
 };
@@ -46,11 +45,18 @@ class Server final : public datanode::NodeCalls {
         replica_(self, clock_, env_.world.random(), std::move(order)),
         observer_(
             clock_, *this,
-            [this] { return server::AddressesOfDataNodes(*replica_.store().view()->cluster); }),
+            [this] { return supervisor::AddressesOfDataNodes(*replica_.store().view()->cluster); }),
         copies_(env_.hosts, clock_),
         supervisor_(ConfigOf(env_.settings), /*step_down_time=*/{},
                     {.store = replica_.store(),
-                     .announcements = env_.announcements,
+                     .announced =
+                         [this](const std::string& address) {
+                           return supervisor::Announced{
+                               .is_live = std::ranges::any_of(env_.hosts, [&](const Host& host) {
+                                 return host.tcp() == address &&
+                                        clock_.Now() < host.announced_until;
+                               })};
+                         },
                      .clock = clock_,
                      .random = env_.world.random(),
                      .background = background_,
@@ -68,7 +74,7 @@ class Server final : public datanode::NodeCalls {
 
   [[nodiscard]] Instant started_at() const { return started_at_; }
   [[nodiscard]] Replica& replica() { return replica_; }
-  [[nodiscard]] server::Census& census() { return supervisor_.census(); }
+  [[nodiscard]] supervisor::Census& census() { return supervisor_.census(); }
   void Tick() { supervisor_.Tick(); }
   void Stop() {
     supervisor_.Stop();
@@ -77,7 +83,7 @@ class Server final : public datanode::NodeCalls {
 
   /// Plays GET /read-verdict.
   void Handle(const std::shared_ptr<http::Exchange>& exchange) {
-    const auto respond = [exchange](const Result<server::ReadVerdict>& verdict) {
+    const auto respond = [exchange](const Result<supervisor::ReadVerdict>& verdict) {
       http::Response response;
       response.status = verdict ? 200 : 503;
       if (verdict) response.body = http::Body(JsonOf(*verdict));
@@ -145,7 +151,7 @@ class Server final : public datanode::NodeCalls {
     return config;
   }
 
-  static std::string JsonOf(const server::ReadVerdict& verdict) {
+  static std::string JsonOf(const supervisor::ReadVerdict& verdict) {
     const auto list = [](const std::vector<ShardId>& shards) {
       boost::json::array numbers;
       for (const ShardId shard : shards) numbers.emplace_back(shard.value());
@@ -176,7 +182,7 @@ class Server final : public datanode::NodeCalls {
   datanode::NodeObserver observer_;
   Copies copies_;
   WorkerPool background_{"worker", 2, 2};
-  apps::Supervisor supervisor_;
+  supervisor::Supervisor supervisor_;
 };
 
 }  // namespace almanac::testing::sim::absences

@@ -1,6 +1,0 @@
-# Copyright The Almanac Authors.
-# SPDX-License-Identifier: Apache-2.0
-almanac_library(server_losses SOURCES loss_rules.cc loss_watch.cc shard_ledger.cc
-  DEPS almanac_server_census almanac_server_shards)
-almanac_test(losses_test PROGRAM shard_tests
-  SOURCES doubts_test.cc loss_rules_test.cc DEPS almanac_server_losses almanac_testing)

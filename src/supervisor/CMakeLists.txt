@@ -1,0 +1,9 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+#
+# Watches the data nodes, and changes them while this server leads.
+foreach(part census fitness gateways placement copies jobs losses disks verify)
+  add_subdirectory(${part})
+endforeach()
+almanac_library(supervisor SOURCES observer.cc process_events.cc supervisor.cc
+  DEPS almanac_supervisor_disks almanac_supervisor_gateways almanac_supervisor_verify)

@@ -1,0 +1,46 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds hinted handoff that is not delivered. A node's statistics do not say whether a queue is
+// empty, so this infers it from the bytes written and read, and from the outcomes of deliveries.
+//
+// Layer: supervisor/census. No I/O.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "supervisor/census/census_report.h"
+
+namespace almanac::supervisor {
+
+/// Tracks the handoff queues of one node. Thread-compatible.
+class QueueWatch {
+ public:
+  /// Sets `pending` and `stalled` from the activity's statistics, and returns the target and the
+  /// shard of each queue that has dropped a write since the last call.
+  std::vector<std::pair<NodeId, ShardId>> Observe(const CensusReport& report,
+                                                  NodeActivity* activity);
+  /// Call it when the node has restarted, which resets its counters but keeps its queues.
+  void NoteRestart();
+
+ private:
+  struct Queue {
+    datanode::Deliveries deliveries{};
+    std::optional<Instant> pending_since{};  ///< Unset if the queue is believed to be empty.
+    /// When a delivery was last seen to succeed. It is reset when only failures are seen.
+    std::optional<Instant> delivered_at{};
+    bool is_stalled = false;
+    std::optional<Instant> first_seen{};  ///< In the present incarnation of the sender.
+
+    /// Returns whether the queue certainly holds points.
+    bool Update(const datanode::Deliveries& listed, Instant now);
+  };
+
+  std::map<std::pair<NodeId, ShardId>, Queue> queues_;
+  bool has_observed_ = false;
+};
+
+}  // namespace almanac::supervisor

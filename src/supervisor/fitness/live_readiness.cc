@@ -1,0 +1,57 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "supervisor/fitness/live_readiness.h"
+
+#include <algorithm>
+
+#include "model/conditions/observations.h"
+
+namespace almanac::supervisor::fitness {
+
+bool CountsAsStarting(const Census& census, const Evidence& evidence, NodeId id) {
+  const CensusReport& report = evidence.census;
+  const DataNodeReport* node = report.Find(id);
+  if (node == nullptr) return false;
+  const Certainty absence = census.AbsenceSince(*node);
+  if (absence != Certainty::kUnknown) return absence >= Certainty::kSuspected;
+  const bool may_own_shards =
+      node->shard_count > 0 ||
+      evidence.cluster.public_state().max_shard_id != report.cluster->public_state().max_shard_id;
+  // A checked node must be there to take the clients. Otherwise a new cluster's first write would
+  // bar every node.
+  const Judge judge(evidence);
+  return may_own_shards && std::ranges::any_of(report.nodes, [&](const DataNodeReport& other) {
+           return census.AbsenceSince(other) == Certainty::kRuledOut &&
+                  ReadinessOf(judge, other.node.id).gets_clients();
+         });
+}
+
+Readiness ReadinessNow(const Census& census, Evidence evidence, NodeId asked) {
+  if (CountsAsStarting(census, evidence, asked)) evidence.restarted = asked;
+  return ReadinessOf(Judge(evidence), asked);
+}
+
+Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence, NodeId asked,
+                                 Instant now) {
+  if (census.last_current_at() < now - kRefusalWithoutLeaderMax || !census.watches_activity()) {
+    return {};
+  }
+  const Judge judge(evidence);
+  const model::Observations& noted = model::ObservationsOf(evidence.cluster);
+  const auto is_owed = [&](NodeId id) {
+    // The leader may have died before it could record an absence that this server has seen.
+    const DataNodeReport* node = evidence.census.Find(id);
+    return IsHeldForCatchUp(noted.AbsenceOf(id), evidence.now) ||
+           judge.OfNode(id).Has(Condition::kCatchingUp) ||
+           (node != nullptr && census.AbsenceSince(*node) >= Certainty::kSuspected);
+  };
+  const auto can_take_clients = [&](const DataNodeReport& other) {
+    const NodeId id = other.node.id;
+    return other.last_contact && !is_owed(id) && IsFit(judge.OfNode(id), Purpose::kClients);
+  };
+  if (!is_owed(asked) || std::ranges::none_of(evidence.census.nodes, can_take_clients)) return {};
+  const bool is_down = judge.OfNode(asked).Has(Condition::kDown);
+  return {Readiness::Kind::kBarred, is_down ? Condition::kDown : Condition::kCatchingUp};
+}
+
+}  // namespace almanac::supervisor::fitness

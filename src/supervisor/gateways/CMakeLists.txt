@@ -1,0 +1,3 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+almanac_library(supervisor_gateways SOURCES down_members.cc read_verdicts.cc verdict_desk.cc DEPS almanac_supervisor_fitness almanac_store)

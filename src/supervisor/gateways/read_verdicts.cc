@@ -1,0 +1,63 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "supervisor/gateways/read_verdicts.h"
+
+#include <algorithm>
+
+#include "base/digest.h"
+#include "supervisor/census/catch_up_watch.h"
+
+namespace almanac::supervisor {
+
+std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
+                                         const std::set<NodeId>& restarted,
+                                         const std::set<NodeId>& unchecked,
+                                         const std::map<NodeId, ReadVerdict>& previous) {
+  // If a refusal moved from one owner to the other, a query could meet both, and would fail.
+  const auto was_served = [&](NodeId node, ShardId shard) {
+    const auto found = previous.find(node);
+    return found != previous.end() && !std::ranges::binary_search(found->second.behind, shard);
+  };
+  std::map<NodeId, ReadVerdict> verdicts;
+  ForEachKeptShard(judge.cluster(), [&](const auto&, const auto&, const model::Shard& shard) {
+    if (shard.owners.size() < 2) return;
+    const fitness::JudgedShard judged = judge.OfShard(shard);
+    bool accepts_next_best = false;
+    const auto is_fit = [&](const fitness::JudgedCopy& copy) {
+      fitness::Conditions conditions = copy.conditions;
+      if (accepts_next_best || was_served(copy.id(), shard.id)) {
+        conditions.Set(fitness::Condition::kCatchingUp, false);
+      }
+      return IsFit(conditions, fitness::Purpose::kRead) && !restarted.contains(copy.id()) &&
+             (accepts_next_best || !unchecked.contains(copy.id()));
+    };
+    // The next best owners are unchecked, or wait only for the handoff of other shards.
+    accepts_next_best = std::ranges::none_of(judged.copies, is_fit);
+    const auto fit_count = std::ranges::count_if(judged.copies, is_fit);
+    for (const fitness::JudgedCopy& copy : judged.copies) {
+      if (fit_count == (is_fit(copy) ? 1 : 0)) continue;
+      ReadVerdict& verdict = verdicts[copy.id()];
+      verdict.covered.push_back(shard.id);
+      if (!is_fit(copy)) verdict.behind.push_back(shard.id);
+      verdict.id +=
+          DigestBuilder().Add(shard.id.value()).Add(std::uint64_t{is_fit(copy)}).Finish().value;
+    }
+  });
+  std::erase_if(verdicts, [](const auto& each) { return each.second.behind.empty(); });
+  for (auto& [node, verdict] : verdicts) std::ranges::sort(verdict.behind);
+  return verdicts;
+}
+
+bool IsCatchUpUnknown(const CensusReport& report) {
+  const auto is_unread = [](const DataNodeReport& sender) {
+    return sender.state == DataNodeState::kUp && sender.activity_problem.empty() &&
+           !sender.activity;
+  };
+  const auto has_returned = [&](const DataNodeReport& node) {
+    return HasUnrecordableReturn(report, node);
+  };
+  return std::ranges::any_of(report.nodes, has_returned) &&
+         std::ranges::any_of(report.nodes, is_unread);
+}
+
+}  // namespace almanac::supervisor

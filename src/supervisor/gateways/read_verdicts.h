@@ -1,0 +1,37 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which reads the gateway of a data node should refuse, so that another owner answers them.
+//
+// Layer: supervisor/gateways. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "supervisor/fitness/judge.h"
+#include "wire/gateway_protocol.h"
+
+namespace almanac::supervisor {
+
+struct ReadVerdict {
+  std::vector<ShardId> covered{};  ///< The node's shards that have another owner fit for reads.
+  std::vector<ShardId> behind{};   ///< Those of them for which its own copy is unfit.
+  std::uint64_t id = 0;            ///< A hash of all lists.
+  wire::DownMembers down{};        ///< The desk adds these, which are the same for all nodes.
+};
+
+/// Returns the verdicts of the nodes that are behind in a shard. The nodes in `restarted` count as
+/// starting. Those in `unchecked` may have missed writes, and are read only if no owner is fit.
+/// `previous` is the last result. Visits every shard group.
+[[nodiscard]] std::map<NodeId, ReadVerdict> JudgeReads(
+    const fitness::Judge& judge, const std::set<NodeId>& restarted,
+    const std::set<NodeId>& unchecked, const std::map<NodeId, ReadVerdict>& previous);
+
+/// Whether a new leader has yet to learn which nodes are still catching up. That can only happen
+/// below the feature level that records it.
+[[nodiscard]] bool IsCatchUpUnknown(const CensusReport& report);
+
+}  // namespace almanac::supervisor

@@ -1,0 +1,112 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "supervisor/gateways/verdict_desk.h"
+
+#include <utility>
+#include <vector>
+
+#include "supervisor/gateways/down_members.h"
+#include "wire/gateway_protocol.h"
+
+namespace almanac::supervisor {
+
+void VerdictDesk::Hold(VerdictRequest request) {
+  census_.NoteGatewayRequest(request.node, request.start);
+  Held other{std::move(request), clock_.Now() + wire::kReadVerdictHold};
+  if (const std::lock_guard lock(mutex_); !is_stopped_) std::swap(held_[other.request.node], other);
+  if (other.request.done) {
+    other.request.done(Fail(ErrorCode::kUnavailable,
+                            "this server is stopping, or has a newer request for the node"));
+  }
+  Tick();
+}
+
+void VerdictDesk::Tick() {
+  if (const std::lock_guard lock(mutex_); held_.empty()) return;
+  static_cast<void>(worker_.Submit([this] { Answer(); }));  // It fails if a round is queued.
+}
+
+void VerdictDesk::Stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopped_ = true;
+  }
+  worker_.Stop();
+  EndAll("this server is stopping");
+}
+
+void VerdictDesk::EndAll(const std::string& why) {
+  std::unique_lock lock(mutex_);
+  const std::map<NodeId, Held> ended = std::exchange(held_, {});
+  lock.unlock();
+  for (const auto& [id, held] : ended) held.request.done(Fail(ErrorCode::kUnavailable, why));
+}
+
+void VerdictDesk::UpdateVerdicts(const CensusReport& report) {
+  const auto cluster = store_.view()->cluster;
+  const fitness::Judge judge(fitness::Evidence{report, *cluster, clock_.WallNow()});
+  std::set<NodeId> unfit;
+  std::set<NodeId> restarted;
+  std::set<NodeId> unchecked;
+  bool can_reuse = true;
+  for (const DataNodeReport& node : report.nodes) {
+    const NodeId id = node.node.id;
+    const Certainty absence = census_.AbsenceSince(node);
+    const fitness::Conditions conditions = judge.OfNode(id);
+    if (!IsFit(conditions, fitness::Purpose::kRead)) unfit.insert(id);
+    if (absence == Certainty::kRuledOut) continue;
+    unfit.insert(id);
+    (absence == Certainty::kUnknown ? unchecked : restarted).insert(id);
+    // Such a restart changes the verdicts, but not their inputs before the next report.
+    if (IsBarredOnlyBy(conditions, fitness::Purpose::kRead, fitness::Condition::kCatchingUp)) {
+      can_reuse = false;
+    }
+  }
+  Inputs inputs{report.shards, cluster->index(), unfit, unchecked};
+  if (can_reuse && inputs == inputs_) return;
+  inputs_ = can_reuse ? std::move(inputs) : Inputs();
+  verdicts_ = JudgeReads(judge, restarted, unchecked, verdicts_);
+}
+
+bool VerdictDesk::CanJudge(const CensusReport& report, NodeId id) const {
+  // All gateways get their new verdicts together. Otherwise two owners could both refuse a shard.
+  return report.Find(id) != nullptr && report.is_current &&
+         !(census_.watches_activity() && IsCatchUpUnknown(report));
+}
+
+void VerdictDesk::Answer() {
+  const auto replica = store_.consensus();
+  if (!replica || !replica->leadership().is_serving) return EndAll("this server no longer leads");
+  std::unique_lock lock(mutex_);
+  std::map<NodeId, std::uint64_t> starts;
+  for (const auto& [id, held] : held_) starts[id] = held.request.start;
+  lock.unlock();
+  const auto report = census_.report();
+  UpdateVerdicts(*report);
+  const auto down = FindDownMembers(*store_.view()->cluster, replica->status(), census_);
+  const std::uint64_t down_hash = HashOfDownMembers(down);
+  std::vector<Task> answers;
+  lock.lock();
+  for (const auto& [id, start] : starts) {
+    const auto found = held_.find(id);
+    if (found == held_.end() || found->second.request.start != start) continue;
+    const auto behind = verdicts_.find(id);
+    const bool can_judge = CanJudge(*report, id);
+    const std::uint64_t present = down_hash + (behind == verdicts_.end() ? 0 : behind->second.id);
+    const bool has_news = can_judge && found->second.request.known != present;
+    if (!has_news && clock_.Now() < found->second.until) continue;
+    answers.emplace_back(
+        [&, can_judge, behind, present, done = std::move(found->second.request.done)] {
+          if (!can_judge) return done(Fail(ErrorCode::kUnavailable, "the node is not checked yet"));
+          ReadVerdict verdict = behind == verdicts_.end() ? ReadVerdict() : behind->second;
+          verdict.id = present;
+          verdict.down = down;
+          done(verdict);
+        });
+    held_.erase(found);
+  }
+  lock.unlock();
+  for (const Task& answer : answers) answer();
+}
+
+}  // namespace almanac::supervisor

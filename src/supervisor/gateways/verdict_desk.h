@@ -1,0 +1,75 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Holds one request of each gateway, and answers it when that node's verdict has changed.
+//
+// Layer: supervisor/gateways.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <tuple>
+
+#include "base/os/thread.h"
+#include "store/store.h"
+#include "supervisor/census/census.h"
+#include "supervisor/gateways/read_verdicts.h"
+
+namespace almanac::supervisor {
+
+struct VerdictRequest {
+  NodeId node{};
+  std::uint64_t start = 0;               ///< See wire::kGatewayHeader.
+  std::optional<std::uint64_t> known{};  ///< The id of the gateway's present verdict.
+  /// Runs once, on any thread. kUnavailable if this server cannot judge the node.
+  std::function<void(const Result<ReadVerdict>&)> done = nullptr;
+};
+
+/// Thread-safe. Without requests, it does no work.
+class VerdictDesk {
+ public:
+  /// The referenced objects must outlive the desk.
+  VerdictDesk(const store::Store& store, Census& census, const Clock& clock)
+      : store_(store), census_(census), clock_(clock) {}
+
+  /// Never blocks. It ends an earlier request for the same node.
+  void Hold(VerdictRequest request);
+  /// Call it a few times a second.
+  void Tick();
+  /// Ends all requests.
+  void Stop();
+
+ private:
+  struct Held {
+    VerdictRequest request;
+    Instant until;
+  };
+  /// All that the verdicts depend on: the tally, the metadata, the nodes unfit for any read, and
+  /// the unchecked nodes.
+  using Inputs =
+      std::tuple<std::shared_ptr<const ShardTally>, MetaIndex, std::set<NodeId>, std::set<NodeId>>;
+
+  void Answer();
+  void UpdateVerdicts(const CensusReport& report);
+  [[nodiscard]] bool CanJudge(const CensusReport& report, NodeId id) const;
+  void EndAll(const std::string& why);
+
+  const store::Store& store_;
+  Census& census_;
+  const Clock& clock_;
+
+  Inputs inputs_;  ///< These two are confined to the worker.
+  std::map<NodeId, ReadVerdict> verdicts_;
+
+  std::mutex mutex_;  ///< Guards the next two.
+  std::map<NodeId, Held> held_;
+  bool is_stopped_ = false;
+  WorkerPool worker_{"verdicts", 1, 1};
+};
+
+}  // namespace almanac::supervisor

@@ -1,0 +1,20 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Chooses the *donor* of a new replica: the owner whose files are uploaded to it.
+//
+// Layer: supervisor/jobs/driver. Pure.
+#pragma once
+
+#include "supervisor/census/census_report.h"
+
+namespace almanac::supervisor {
+
+/// Returns `source`, unless another owner that is fit as a source has a better copy: one that
+/// verification has not found incomplete, or that lacks fewer values. If verification does not
+/// decide, a copy with a much larger listed size is preferred. `census` supplies the sizes, and may
+/// be older than `cluster`.
+[[nodiscard]] NodeId BestDonor(const model::Cluster& cluster, const CensusReport& census,
+                               ShardId shard, NodeId source);
+
+}  // namespace almanac::supervisor

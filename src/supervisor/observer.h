@@ -1,0 +1,38 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// On the leader, records that a data node has gone down or returned, and that the leader is new.
+// It also commits what process_events.h plans. The entries become events.
+//
+// Layer: supervisor.
+#pragma once
+
+#include <atomic>
+
+#include "base/clock.h"
+#include "base/os/thread.h"
+#include "store/store.h"
+#include "supervisor/census/census.h"
+#include "supervisor/process_events.h"
+
+namespace almanac::supervisor {
+
+/// The arguments must outlive it, and the pool must be stopped before it is destroyed.
+class Observer {
+ public:
+  Observer(store::Store& store, const Census& census, WorkerPool& pool, const Clock& clock)
+      : store_(store), census_(census), pool_(pool), clock_(clock) {}
+
+  /// Never blocks. Confined to one thread.
+  void Tick();
+
+ private:
+  store::Store& store_;
+  const Census& census_;
+  WorkerPool& pool_;
+  const Clock& clock_;
+  std::atomic<Instant> due_at_{Instant::min()};  ///< Instant::max() while it commits.
+  ProcessEvents processes_;  ///< The worker has it while it commits, and otherwise Tick().
+};
+
+}  // namespace almanac::supervisor

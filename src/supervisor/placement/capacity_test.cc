@@ -1,0 +1,25 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "supervisor/placement/capacity.h"
+
+#include <gtest/gtest.h>
+
+namespace almanac::supervisor::placement {
+namespace {
+
+TEST(Capacity, TakesBinaryAndDecimalUnits) {
+  EXPECT_EQ(ParseCapacity("2TiB"), std::uint64_t{2} << 40);
+  EXPECT_EQ(ParseCapacity("500Gi"), std::uint64_t{500} << 30);
+  EXPECT_EQ(ParseCapacity("1.5 tb"), 1'500'000'000'000U);
+  EXPECT_EQ(ParseCapacity("1024"), 1024U);
+}
+
+TEST(Capacity, IsNothingForWhatIsNoSize) {
+  for (const char* text : {"", "large", "0", "-1GB", "nan", "inf", "1e9", "2TiBB", "2 iB", "1,5TB",
+                           "99999PiB", "GB", "2TB "}) {
+    EXPECT_EQ(ParseCapacity(text), std::nullopt) << text;
+  }
+}
+
+}  // namespace
+}  // namespace almanac::supervisor::placement

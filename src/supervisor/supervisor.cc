@@ -1,0 +1,89 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "supervisor/supervisor.h"
+
+#include "supervisor/fitness/standing.h"
+
+namespace almanac::supervisor {
+namespace {
+
+bool WatchesActivity(const server::ShardsConfig& shards) {
+  return shards.node_statistics == "auto" ? shards.verifies() : shards.node_statistics == "on";
+}
+
+}  // namespace
+
+Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_time,
+                       const SupervisorEffects& effects)
+    : terms_(effects.store, effects.clock),
+      job_store_(effects.store, terms_, effects.clock),
+      jobs_(config,
+            {job_store_, effects.copies, effects.nodes, effects.clock, effects.random,
+             [this] { return census_.report(); },
+             [this](NodeId node) { return losses_.WhyUnconfirmed(node); }},
+            step_down_time),
+      census_({.store = effects.store,
+               .announced = effects.announced,
+               .nodes = effects.nodes,
+               .ping = effects.ping,
+               .clock = effects.clock,
+               .tally = fitness::UpdateTally,
+               .on_round = effects.on_round,
+               .is_copy_refused = effects.is_copy_refused,
+               .is_current = effects.is_current,
+               .term = [this] { return terms_.current(); },
+               .is_uploading = [this](NodeId node) { return jobs_.IsUploadingTo(node); },
+               .watches_activity = WatchesActivity(config),
+               .find_wrong_clocks = effects.find_wrong_clocks,
+               .is_dns_failing = effects.is_dns_failing}),
+      deletes_({effects.clock, [this] { return terms_.current(); },
+                [this] { return census_.report(); }, effects.list_deletes}),
+      verifier_(config, {job_store_, effects.paced_copies, effects.copies, effects.clock,
+                         [this] { return census_.report(); }, [this] { census_.Hurry(); },
+                         [this](Instant not_before, bool is_urgent) {
+                           using enum Urgency;
+                           return census_.RefreshActivity(not_before,
+                                                          is_urgent ? kAtOnce : kSparing);
+                         },
+                         [this](Instant since) { return deletes_.FindDeleting(since); }}),
+      losses_(config.auto_refill, {job_store_, census_, effects.nodes, effects.disks, effects.clock,
+                                   effects.random, effects.stop}),
+      verdicts_(effects.store, census_, effects.clock),
+      observer_(effects.store, census_, effects.background, effects.clock),
+      first_report_(effects.background, effects.clock) {}
+
+// A round of the census waits seconds for a silent node. Only a report of the present term is
+// committed, so a leader that waited for that round could die with an absence that it has seen.
+void Supervisor::PublishFirstReport() {
+  const auto term = terms_.current();
+  const auto report = census_.report();
+  if (!term || report->nodes.empty() || report->leads_since == term->began_at()) return;
+  first_report_.Start([this] {
+    census_.Publish();
+    return Duration::zero();
+  });
+}
+
+void Supervisor::Tick() {
+  census_.Tick();
+  PublishFirstReport();
+  jobs_.Tick();
+  verifier_.Tick();
+  deletes_.Tick();
+  losses_.Tick();
+  verdicts_.Tick();
+  observer_.Tick();
+  terms_.Tick();
+}
+
+void Supervisor::Stop() {
+  terms_.Stop();
+  verdicts_.Stop();
+  census_.Stop();
+  verifier_.Stop();
+  deletes_.Stop();
+  losses_.Stop();
+  jobs_.Stop();
+}
+
+}  // namespace almanac::supervisor
