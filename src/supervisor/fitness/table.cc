@@ -125,6 +125,8 @@ constexpr auto kVariants = std::to_array<Variant>({
     {kService, kClients, {kMaintenance, kDraining, kWrongClock, kDamaged, kLagging}, {}},
     {kOwnStop, kStop, {kQueuesUnknown, kQueuesHidden}, {}},
     {kAutoHeal, kGiveUp, {kJustDown}, {}},
+    // Only a node's statistics show that its copy has failed to store a write.
+    {kSoleBackup, kStandIn, {}, {kQueuesUnknown, kQueuesHidden, kOldDisk, kOtherDisk, kClaimed}},
 });
 // clang-format on
 
@@ -133,7 +135,8 @@ constexpr auto kPurposeNames = std::to_array<std::string_view>(
      "change",      "destination",   "clients",       "read",
      "stop",        "give-up",       "sole-replica",  "removal-heir",
      "auto-repair", "repair-source", "refill-source", "auto-refill-source",
-     "marker",      "service",       "own-stop",      "auto-heal"});
+     "marker",      "service",       "own-stop",      "auto-heal",
+     "sole-backup"});
 
 /// For each purpose, the conditions that make a node or a copy unfit for it.
 constexpr auto kBarsOfPurposes = [] {

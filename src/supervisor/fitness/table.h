@@ -39,10 +39,11 @@ enum class Purpose : std::uint8_t {
   kRepairSource,      ///< kSource in a repair or a comparison that an operator has asked for.
   kRefillSource,      ///< kSource in a refill that an operator has asked for.
   kAutoRefillSource,  ///< kSource in an automatic refill.
-  kMarker,    ///< kDestination, for a new disk marker, which an operator's marks do not prevent.
-  kService,   ///< kClients, apart from marks, and faults that outlast a restart.
-  kOwnStop,   ///< kStop, apart from the conditions that keep every node from stopping.
-  kAutoHeal,  ///< kGiveUp, where `heal-after` says how long a restart may take.
+  kMarker,      ///< kDestination, for a new disk marker, which an operator's marks do not prevent.
+  kService,     ///< kClients, apart from marks, and faults that outlast a restart.
+  kOwnStop,     ///< kStop, apart from the conditions that keep every node from stopping.
+  kAutoHeal,    ///< kGiveUp, where `heal-after` says how long a restart may take.
+  kSoleBackup,  ///< kStandIn, for a backup that reads one replica and compares none.
 };
 
 /// The conditions of a node come first, and also hold for each of its copies. A condition *bars* a

@@ -1,0 +1,58 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "supervisor/fitness/readiness_question.h"
+
+#include "base/os/waiting.h"
+#include "supervisor/fitness/live_readiness.h"
+
+namespace almanac::supervisor::fitness {
+namespace {
+
+constexpr std::chrono::milliseconds kBetweenReadinessQuestions{50};
+
+}  // namespace
+
+bool ReadinessQuestion::HasJustOpened() const {
+  return server_.clock.Now() < server_.opened_at + kRefusalWithoutLeaderMax;
+}
+
+bool ReadinessQuestion::NeedsLeader() const {
+  return !server_.leads() && (server_.knows_leader() || HasJustOpened());
+}
+
+Readiness ReadinessQuestion::OwnAnswer() const {
+  // Read the report before the metadata. Then, if the report no longer shows a displaced copy, the
+  // metadata already has its refill.
+  const auto report = server_.census.report();
+  const auto cluster = server_.store.view()->cluster;
+  NodeId asked;
+  for (const model::Node& node : cluster->public_state().data_nodes->nodes) {
+    if (node_ == node.tcp_address || node_ == node.http_address ||
+        node_ == std::to_string(node.id.value())) {
+      asked = node.id;
+    }
+  }
+  const Evidence evidence{*report, *cluster, server_.clock.WallNow()};
+  return server_.leads()
+             ? ReadinessNow(server_.census, evidence, asked)
+             : ReadinessWithoutLeader(server_.census, evidence, asked, server_.clock.Now());
+}
+
+std::optional<Readiness> ReadinessQuestion::Try() const {
+  Readiness answer = server_.ask_leader(node_, deadline_);
+  if (answer.kind == Readiness::Kind::kUndecided) answer = OwnAnswer();
+  if (answer.kind != Readiness::Kind::kUndecided || !HasJustOpened() ||
+      server_.clock.Now() + kBetweenReadinessQuestions >= deadline_) {
+    return answer;
+  }
+  return std::nullopt;
+}
+
+Readiness ReadinessQuestion::Await() const {
+  while (true) {
+    if (const std::optional<Readiness> answer = Try()) return *answer;
+    SleepFor(server_.clock, kBetweenReadinessQuestions);
+  }
+}
+
+}  // namespace almanac::supervisor::fitness
