@@ -8,6 +8,7 @@
 #include "model/commands.h"
 #include "model/conditions/observations.h"
 #include "store/execute_and_wait.h"
+#include "supervisor/process_events.h"
 
 namespace almanac::supervisor {
 namespace {
@@ -42,22 +43,27 @@ void Observer::Tick() {
   const auto consensus = store_.consensus();
   if (now < due_at_.load() || consensus == nullptr) return;
   const consensus::Leadership leadership = consensus->leadership();
-  if (!leadership.is_serving) return;
+  const auto term = terms_.current();
+  if (!leadership.is_serving || !term) return;
   const auto cluster = store_.view()->cluster;
   const auto report = census_.report();
   std::vector<model::Command> due = NewObservations(*cluster, *report, leadership.leader, now);
-  std::vector<model::NoteProcess> planned = processes_.Plan(*cluster, *report);
+  // The worker has it while it commits, and otherwise this thread.
+  const auto processes = term->Keep<ProcessEvents>();
+  std::vector<model::NoteProcess> planned;
+  // An earlier report does not tell which restarts came before this term.
+  if (report->leads_since == term->began_at()) planned = processes->Plan(*cluster, *report);
   if (due.empty() && planned.empty()) return;
   due_at_ = Instant::max();
   const bool is_submitted =
-      pool_.Submit([this, commands = std::move(due), notes = std::move(planned)] {
+      pool_.Submit([this, processes, commands = std::move(due), notes = std::move(planned)] {
         for (const model::Command& command : commands) {
           // A later tick repeats what fails.
           if (!store::ExecuteAndWait(store_, clock_, command)) break;
         }
         for (const model::NoteProcess& note : notes) {
           if (!store::ExecuteAndWait(store_, clock_, note)) break;
-          processes_.Confirm(note);
+          processes->Confirm(note);
         }
         due_at_ = clock_.Now() + kBetweenObservations;
       });

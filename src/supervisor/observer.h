@@ -11,28 +11,29 @@
 
 #include "base/clock.h"
 #include "base/os/thread.h"
+#include "store/leader_term.h"
 #include "store/store.h"
 #include "supervisor/census/census.h"
-#include "supervisor/process_events.h"
 
 namespace almanac::supervisor {
 
 /// The arguments must outlive it, and the pool must be stopped before it is destroyed.
 class Observer {
  public:
-  Observer(store::Store& store, const Census& census, WorkerPool& pool, const Clock& clock)
-      : store_(store), census_(census), pool_(pool), clock_(clock) {}
+  Observer(store::Store& store, store::TermWatch& terms, const Census& census, WorkerPool& pool,
+           const Clock& clock)
+      : store_(store), terms_(terms), census_(census), pool_(pool), clock_(clock) {}
 
   /// Never blocks. Confined to one thread.
   void Tick();
 
  private:
   store::Store& store_;
+  store::TermWatch& terms_;
   const Census& census_;
   WorkerPool& pool_;
   const Clock& clock_;
   std::atomic<Instant> due_at_{Instant::min()};  ///< Instant::max() while it commits.
-  ProcessEvents processes_;  ///< The worker has it while it commits, and otherwise Tick().
 };
 
 }  // namespace almanac::supervisor

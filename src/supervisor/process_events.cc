@@ -69,7 +69,6 @@ void ProcessEvents::Followed::CountFailures(const model::Cluster& cluster,
 std::vector<model::NoteProcess> ProcessEvents::Plan(const model::Cluster& cluster,
                                                     const CensusReport& report) {
   std::vector<model::NoteProcess> commands;
-  if (std::exchange(leads_since_, report.leads_since) != report.leads_since) nodes_.clear();
   std::erase_if(nodes_, [&](const auto& entry) { return report.Find(entry.first) == nullptr; });
   const std::vector<model::NotedProcess>& processes = model::ObservationsOf(cluster).processes;
   for (const DataNodeReport& node : report.nodes) {

@@ -23,7 +23,7 @@ namespace almanac::supervisor {
 /// A query that always fails causes one event in this time. The next event covers later failures.
 inline constexpr Duration kBetweenGapEvents = std::chrono::minutes(10);
 
-/// Thread-compatible.
+/// Each term of leadership has its own. Thread-compatible.
 class ProcessEvents {
  public:
   /// The commands that are due. `report` is the leader's, and `cluster` is the present state.
@@ -44,7 +44,6 @@ class ProcessEvents {
                        const model::NotedProcess& noted);
   };
 
-  Instant leads_since_{};
   std::map<NodeId, Followed> nodes_;
 };
 

@@ -33,7 +33,10 @@ class ProcessEventsTest : public ::testing::Test {
     presence().start = {report_.taken_at, shows_start ? report_.taken_at_wall.unix_nanos : 0};
     failed_runs_ = 0;
   }
-  void Elect() { report_.leads_since = report_.taken_at; }
+  void Elect() {
+    report_.leads_since = report_.taken_at;
+    events_ = {};
+  }
   /// Reads the statistics once a minute, and commits what is due.
   void Pass(int minutes) {
     for (int i = 0; i < minutes; ++i) {

@@ -49,7 +49,7 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
       losses_(config.auto_refill, {job_store_, census_, effects.nodes, effects.disks, effects.clock,
                                    effects.random, effects.stop}),
       verdicts_(effects.store, census_, effects.clock),
-      observer_(effects.store, census_, effects.background, effects.clock),
+      observer_(effects.store, terms_, census_, effects.background, effects.clock),
       first_report_(effects.background, effects.clock) {}
 
 // A round of the census waits seconds for a silent node. Only a report of the present term is

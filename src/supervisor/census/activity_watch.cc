@@ -117,18 +117,9 @@ std::map<ShardId, double> ActivityWatch::WatchedNode::ShardRates() const {
   return rates;
 }
 
-void ActivityWatch::ForgetEarlierTerm(const CensusReport& report) {
-  if (std::exchange(leads_since_, report.leads_since) == report.leads_since) return;
-  for (auto& [id, watched] : nodes_) {
-    // A hang is no reading, and may still end in a restart that loses writes.
-    watched.hung_at = std::exchange(watched, WatchedNode()).hung_at;
-  }
-}
-
-void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
+void ActivityWatch::Observe(Readings* readings, NodeId node, datanode::NodeStatistics statistics,
                             const CallTiming& timing, const CensusReport& report) {
-  ForgetEarlierTerm(report);
-  WatchedNode& watched = nodes_[node];
+  WatchedNode& watched = (*readings)[node];
   watched.problem = statistics.handoff.reason;
   watched.is_hidden = statistics.handoff.state == datanode::HandoffQueues::State::kHidden;
   watched.is_too_large = statistics.handoff.is_too_large;
@@ -149,10 +140,12 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
   // A hung node acknowledges a write once another owner has stored it. Its own part of the write
   // is in no queue, and is lost in the restart.
   // A leader that was elected during the hang has no earlier statistics.
+  const auto hang = hung_at_.extract(node);
+  const auto hung_at = hang ? std::optional(hang.mapped()) : std::nullopt;
   const bool has_restarted = watched.activity
                                  ? timing.has_new_counters
-                                 : seen != nullptr && seen->presence.returned_at >= watched.hung_at;
-  if (std::exchange(watched.hung_at, std::nullopt) && has_restarted) {
+                                 : seen != nullptr && seen->presence.returned_at >= hung_at;
+  if (hung_at && has_restarted) {
     for (const ShardId shard : HotShardsOf(report, node)) missed_.Add({shard, node});
   }
   missed_.ObserveSender(report, node, watched.activity.get(), next, has_restarted);
@@ -185,12 +178,13 @@ void ActivityWatch::Observe(NodeId node, datanode::NodeStatistics statistics,
   watched.activity = std::make_shared<const NodeActivity>(std::move(next));
 }
 
-void ActivityWatch::Fill(CensusReport* report) {
-  ForgetEarlierTerm(*report);
-  std::erase_if(nodes_, [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
+void ActivityWatch::Fill(Readings* readings, CensusReport* report) {
+  const auto is_gone = [&](const auto& entry) { return report->Find(entry.first) == nullptr; };
+  std::erase_if(*readings, is_gone);
+  std::erase_if(hung_at_, is_gone);
   for (DataNodeReport& node : report->nodes) {
-    WatchedNode& watched = nodes_[node.node.id];
-    if (node.is_hung) watched.hung_at = report->taken_at;
+    WatchedNode& watched = (*readings)[node.node.id];
+    if (node.is_hung) hung_at_[node.node.id] = report->taken_at;
     if (!is_periodic_ && watched.activity) {
       watched.activity = WithoutOutdatedFaults(watched.activity, node, report->taken_at);
     }

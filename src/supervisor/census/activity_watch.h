@@ -28,19 +28,24 @@ struct CallTiming {
   bool has_new_counters = false;  ///< As PresenceTracker::NoteStatistics() has returned.
 };
 
-/// A report gets only readings of the present term of leadership. Thread-compatible.
+/// Thread-compatible.
 class ActivityWatch {
+  struct WatchedNode;
+
  public:
+  /// What the watch has read in one term of leadership. The term keeps it.
+  using Readings = std::map<NodeId, WatchedNode>;
+
   ActivityWatch() = default;
   explicit ActivityWatch(bool is_periodic) : is_periodic_(is_periodic) {}
 
   /// Processes the result of one request for the node's statistics. `report` says which nodes are
   /// down.
-  void Observe(NodeId node, datanode::NodeStatistics statistics, const CallTiming& timing,
-               const CensusReport& report);
+  void Observe(Readings* readings, NodeId node, datanode::NodeStatistics statistics,
+               const CallTiming& timing, const CensusReport& report);
   /// Sets the report's missed writes, and what the statistics say of each node.
   /// Forgets the nodes that are not in the report.
-  void Fill(CensusReport* report);
+  void Fill(Readings* readings, CensusReport* report);
 
  private:
   /// Running sums of the counters' increases. Unlike the counters, they survive a restart.
@@ -59,7 +64,6 @@ class ActivityWatch {
     bool is_hidden = false;
     bool is_too_large = false;
     std::optional<WallTime> certificate_expiry;  ///< Of its HTTP port.
-    std::optional<Instant> hung_at;  ///< When it was last seen hung, if after its last response.
     WriteWatch writes;
     QueueWatch queues;
     std::deque<Totals> totals;  ///< One entry for each recent response, oldest first.
@@ -71,11 +75,10 @@ class ActivityWatch {
     [[nodiscard]] std::map<ShardId, double> ShardRates() const;
   };
 
-  void ForgetEarlierTerm(const CensusReport& report);
-
   bool is_periodic_ = true;  ///< The leader reads the statistics periodically.
-  Instant leads_since_{};
-  std::map<NodeId, WatchedNode> nodes_;
+  /// When each node was last seen hung, if that was after its last response. A hang outlasts a
+  /// term, because it may still end in a restart that loses writes.
+  std::map<NodeId, Instant> hung_at_;
   MissedWrites missed_;
 };
 

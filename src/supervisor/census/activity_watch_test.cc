@@ -64,10 +64,10 @@ class ActivityWatchTest : public ::testing::Test {
     for (int i = 0; i < count; ++i) {
       now_ += 10s;
       step();
-      watch_.Observe(kWatched, node_, {now_, wall(), wall(), tracker_.NoteStatistics(now_, node_)},
-                     report_);
+      watch_.Observe(&readings_, kWatched, node_,
+                     {now_, wall(), wall(), tracker_.NoteStatistics(now_, node_)}, report_);
     }
-    watch_.Fill(&report_);
+    watch_.Fill(&readings_, &report_);
     return *report_.nodes[0].activity;
   }
   std::optional<WriteFailure> CauseAfter(int count, const std::function<void()>& step = [] {}) {
@@ -85,6 +85,7 @@ class ActivityWatchTest : public ::testing::Test {
 
   PresenceTracker tracker_;
   ActivityWatch watch_;
+  ActivityWatch::Readings readings_;
   CensusReport report_;
   Instant now_ = Instant() + 1h;
   datanode::NodeStatistics node_;
@@ -99,6 +100,7 @@ TEST_F(ActivityWatchTest, WithoutPeriodicReadsAFaultDoesNotOutlastItsEvidence) {
   };
   for (const bool is_periodic : {true, false}) {
     watch_ = ActivityWatch(is_periodic);
+    readings_.clear();
     ASSERT_TRUE(After(2, fail).write_fault);
     report_.taken_at = now_ + 60s;
     EXPECT_TRUE(After(0).write_fault);
@@ -139,7 +141,8 @@ TEST_F(ActivityWatchTest, AServerThatLeadsAgainHasNoReadingOfItsEarlierTerm) {
   After(2, [this] { FailInLog(1); });
   report_.nodes[0].certificate_expiry.reset();
   report_.leads_since = now_ += 98s;
-  watch_.Fill(&report_);
+  readings_.clear();
+  watch_.Fill(&readings_, &report_);
   EXPECT_EQ(report_.nodes[0].activity, nullptr);
   EXPECT_FALSE(report_.nodes[0].certificate_expiry);
   EXPECT_FALSE(After(1).workload.rates);
@@ -165,7 +168,8 @@ TEST_F(ActivityWatchTest, WritesToADroppedShardAreNoFault) {
 TEST_F(ActivityWatchTest, TheClockOffsetExcludesTheDurationOfTheCall) {
   const auto offset_of = [this](Duration ahead) {
     node_.clock = WallTime{wall().unix_nanos + ahead.count()};
-    watch_.Observe(kWatched, node_, {now_, wall(), {wall().unix_nanos + 5'000'000'000}}, report_);
+    watch_.Observe(&readings_, kWatched, node_, {now_, wall(), {wall().unix_nanos + 5'000'000'000}},
+                   report_);
     return After(0).clock_offset;
   };
   EXPECT_EQ(offset_of(3s), 0s);
@@ -301,6 +305,7 @@ TEST_F(ActivityWatchTest, ANewLeaderAwaitsNoAttemptThatWasDueUnderAnEarlierOne) 
   queue() = {.disk_bytes = 116};
   const auto untried_if_returned_before = [this](Duration time) {
     watch_ = ActivityWatch();
+    readings_.clear();
     report_.leads_since = now_;
     report_.nodes[0].presence.returned_at = now_ - time;
     return After(1).untried.size();
@@ -336,7 +341,7 @@ TEST_F(ActivityWatchTest, ALeaderThatWasElectedDuringAHangNoticesTheRestart) {
                    .cluster = report_.cluster});
   report_.taken_at = now_;
   report_.nodes[0].is_hung = true;
-  watch_.Fill(&report_);
+  watch_.Fill(&readings_, &report_);
   report_.nodes[0].is_hung = false;
   report_.nodes[0].presence.returned_at = now_ + 1s;
   After(1);

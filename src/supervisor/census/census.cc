@@ -96,7 +96,7 @@ bool HasAnyLeft(const CensusReport& last, const CensusReport& next) {
 
 Census::Census(CensusEnvironment environment)
     : env_(std::move(environment)),
-      review_(std::make_shared<const CopyReview>()),
+      last_review_(std::make_shared<const CopyReview>()),
       report_(std::make_shared<const CensusReport>(
           CensusReport{model::EmptyCluster(), {}, std::make_shared<const ShardTally>()})),
       rounds_("census", 1, 1),
@@ -347,10 +347,7 @@ void Census::Publish() {
   next.taken_at_wall = env_.clock.WallNow();
   next.leads_since = term ? term->leads_since : next.taken_at;
   // The review of the copies needs listings of this term.
-  if (const auto last = report();
-      term && (!last->review || last->leads_since != next.leads_since)) {
-    Hurry();
-  }
+  if (term && !term->review) Hurry();
   const bool is_restoring = IsRestoreRunning(*next.cluster, next.taken_at_wall);
   std::map<NodeId, decltype(Contact::responses)> responses;
   for (const model::Node& node : next.cluster->public_state().data_nodes->nodes) {
@@ -362,16 +359,18 @@ void Census::Publish() {
     if (contacts_.contains(node.id)) responses[node.id].swap(contacts_[node.id]->responses);
   }
   std::ranges::sort(next.nodes, {}, [](const DataNodeReport& each) { return each.node.id; });
+  ActivityWatch::Readings discarded;
+  ActivityWatch::Readings* readings = term ? &term->readings : &discarded;
   for (auto& [node, received] : responses) {
     for (auto& [statistics, timing] : received) {
-      watch_.Observe(node, std::move(statistics), timing, next);
+      watch_.Observe(readings, node, std::move(statistics), timing, next);
     }
   }
-  if (term) watch_.Fill(&next);
+  if (term) watch_.Fill(readings, &next);
   FindWhatIsOwed(&next, term.get());
   // If a node returns empty, only new listings of the others show which young shards have points.
   if (term && HasAnyLeft(*report(), next)) Hurry();
-  ClassifyShards(&next, term != nullptr);
+  ClassifyShards(&next, term.get());
   const auto published = std::make_shared<const CensusReport>(std::move(next));
   {
     const std::lock_guard lock(mutex_);
@@ -400,7 +399,7 @@ void Census::FindWhatIsOwed(CensusReport* draft, TermState* term) {
   }
 }
 
-void Census::ClassifyShards(CensusReport* draft, bool leads) {
+void Census::ClassifyShards(CensusReport* draft, TermState* term) {
   CensusReport& next = *draft;
   const auto last = report();
   const Instant began = env_.clock.Now();
@@ -411,8 +410,13 @@ void Census::ClassifyShards(CensusReport* draft, bool leads) {
       copy.is_refused = env_.is_copy_refused && env_.is_copy_refused(copy.shard, node.node.id);
     }
   }
-  if (leads) {
-    review_ = next.review = std::make_shared<const CopyReview>(ReviewCopies(*review_, next));
+  if (term != nullptr) {
+    if (!term->review) {
+      term->review =
+          std::make_shared<const CopyReview>(CopyReview{.changes = last_review_->changes});
+    }
+    next.review = std::make_shared<const CopyReview>(ReviewCopies(*term->review, next));
+    last_review_ = term->review = next.review;
   }
   next.shards = env_.tally(*last, next);
   tally_took_ = env_.clock.Now() - began;

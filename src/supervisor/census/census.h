@@ -170,7 +170,10 @@ class Census {
     /// Since then, the leader has expected a request of the node's gateway, and has got none.
     /// Guarded by mutex_.
     std::map<NodeId, Instant> gateway_silent_since;
-    CatchUpWatch catch_up;  ///< Guarded by publishing_.
+    // publishing_ guards the rest.
+    CatchUpWatch catch_up;
+    ActivityWatch::Readings readings;
+    std::shared_ptr<const CopyReview> review;  ///< Null before the term's first report.
   };
   /// A change of these starts a round at once: whether the server is current, the start of its
   /// term, the number of data nodes, and their last id.
@@ -188,7 +191,7 @@ class Census {
   /// Sets what follows from the record of absences. `term` is null on a follower.
   void FindWhatIsOwed(CensusReport* draft, TermState* term);
   /// Sets what follows from the listings and the metadata.
-  void ClassifyShards(CensusReport* draft, bool leads);
+  void ClassifyShards(CensusReport* draft, TermState* term);
   /// Whether a node has left or gone down since the last report.
   [[nodiscard]] bool HasNewAbsence();
   void NoteMembers(const std::vector<model::Node>& nodes);
@@ -238,11 +241,11 @@ class Census {
 
   WaitableMutex publishing_;  ///< Guards the next four. Never held while waiting for a node.
   Digest contacts_digest_{};  ///< Of the metadata that `contacts_` were made from.
-  /// Outlives a term for the hangs and missed writes that it has seen, but forgets its readings.
+  /// Outlives a term for the hangs and missed writes that it has seen.
   ActivityWatch watch_{env_.watches_activity};
   AbsenceSightings sightings_;
   /// Outlives a term, because a finding that was not committed is still a reason for suspicion.
-  std::shared_ptr<const CopyReview> review_;
+  std::shared_ptr<const CopyReview> last_review_;
   std::atomic<Duration> tally_took_{};
 
   mutable std::mutex mutex_;  ///< Guards the next three, and the fields of each Contact but `node`.

@@ -29,8 +29,8 @@ class ClusterReview {
       : last_(last),
         report_(report),
         cluster_(*report.cluster),
-        is_same_term_(last.cluster && last.leads_since == report.leads_since),
-        next_{.cluster = report.cluster, .leads_since = report.leads_since} {}
+        is_same_term_(last.cluster != nullptr),
+        next_{.cluster = report.cluster} {}
 
   CopyReview Run() && {
     for (const DataNodeReport& node : report_.nodes) AddNode(node);

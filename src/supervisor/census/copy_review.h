@@ -35,11 +35,11 @@ struct CopyReview {
   std::vector<model::CopyState> doubted{};  ///< The copies with a doubt, committed or not.
   // The next review needs these.
   std::shared_ptr<const model::Cluster> cluster{};
-  Instant leads_since{};
   std::map<NodeId, Sighting> sightings{};
 };
 
-/// `last` is this server's previous result, even from an earlier term, or an empty value.
+/// `last` is the previous result of the present term. For a term's first review, it has only the
+/// `changes` that an earlier term has left.
 [[nodiscard]] CopyReview ReviewCopies(const CopyReview& last, const CensusReport& report);
 
 /// The state of a copy in `cluster`, which is at least as new as the report, together with the

@@ -245,6 +245,7 @@ void ShardWorld::Crash(NodeId id, Duration downtime) {
 void ShardWorld::ChangeLeader() {
   if (!leaders_.empty()) leaders_.back()->Depose();
   activity_ = {};
+  readings_.clear();
   review_ = nullptr;
   counted_at_ = Instant::min();
   leaders_.push_back(std::make_unique<Leader>(*this));
@@ -289,10 +290,11 @@ std::shared_ptr<const supervisor::CensusReport> ShardWorld::RefreshActivity(Inst
       if (seen.state == supervisor::DataNodeState::kDown) continue;
       const datanode::NodeStatistics statistics = StatisticsOf(node(seen.node.id), clock_);
       const bool is_new = trackers_[seen.node.id].NoteStatistics(now(), statistics);
-      activity_.Observe(seen.node.id, statistics, {now(), wall_now(), wall_now(), is_new}, report);
+      activity_.Observe(&readings_, seen.node.id, statistics,
+                        {now(), wall_now(), wall_now(), is_new}, report);
     }
   }
-  activity_.Fill(&report);
+  activity_.Fill(&readings_, &report);
   report.taken_at_wall = wall_now();
   review_ = report.review = std::make_shared<const supervisor::CopyReview>(
       ReviewCopies(review_ ? *review_ : supervisor::CopyReview(), report));

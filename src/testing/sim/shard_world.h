@@ -180,6 +180,7 @@ class ShardWorld final : public supervisor::copies::ShardCopies, public datanode
   bool runs_verifier_ = false;
   std::shared_ptr<const supervisor::CensusReport> census_;  ///< The last one; may be null.
   supervisor::ActivityWatch activity_;
+  supervisor::ActivityWatch::Readings readings_;
   std::shared_ptr<const supervisor::CopyReview> review_;
   std::map<NodeId, supervisor::PresenceTracker> trackers_;
   Instant counted_at_ = Instant::min();
