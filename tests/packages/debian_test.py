@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Debian packages, alone and beside a stand-in for the reference's package, which owns three of the same paths."""
 import os
+import re
 import stat
 import sys
 import tempfile
@@ -19,6 +20,7 @@ from scratch_root import CONFIG  # noqa: E402
 SHARED = ("usr/bin/influxd-meta", "usr/bin/influxd-ctl", CONFIG)
 DATA_NODE = ("usr/bin/influxd", "etc/influxdb/influxdb.conf")
 OURS = ("almanac-meta", "almanac-ctl", "almanac-gateway")
+NOGROUP = 65534
 
 
 def reference_files(version):
@@ -74,6 +76,32 @@ class Packages(unittest.TestCase):
         self.root.dpkg("--purge", *OURS)
         self.assertEqual((path / "var/lib/influxdb/meta/node.json").read_text(), "state")
         self.assertEqual((path / "var/lib/dpkg/diversions").read_text(), "")
+
+    def groups_of_our_files(self):
+        return {(self.root.path / path).stat().st_gid for path in (CONFIG, "var/lib/influxdb", "var/lib/influxdb/meta")}
+
+    @unittest.skipUnless(os.geteuid() == 0, "fakeroot does not change a file's group")
+    def test_the_files_get_the_group_of_the_unit_whatever_accounts_exist(self):
+        """Debian's influxdb leaves the first pair."""
+        user, group = f"influxdb:x:101:{NOGROUP}::/var/lib/influxdb:/usr/sbin/nologin\n", "influxdb:x:102:influxdb\n"
+        for number, (users, groups) in enumerate(((user, group), (user, ""), ("", group))):
+            with self.subTest(users + groups):
+                self.root = scratch_root.Root(self.folder / f"accounts{number}")
+                (self.root.path / "etc/passwd").write_text(users)
+                (self.root.path / "etc/group").write_text(groups)
+                self.root.dpkg("-i", *self.ours)
+                gid = re.search(r"(?m)^influxdb:x:(\d+)", (self.root.path / "etc/group").read_text())[1]
+                self.assertEqual(self.groups_of_our_files(), {int(gid)})
+
+    @unittest.skipUnless(os.geteuid() == 0, "fakeroot does not change a file's group")
+    def test_an_upgrade_corrects_only_the_group_nogroup(self):
+        self.root.dpkg("-i", *self.ours)
+        (right,) = self.groups_of_our_files()
+        for before, after in ((NOGROUP, right), (4242, 4242)):
+            for path in (CONFIG, "var/lib/influxdb", "var/lib/influxdb/meta"):
+                os.chown(self.root.path / path, -1, before)
+            output = self.root.dpkg("-i", *self.ours)
+            self.assertEqual((self.groups_of_our_files(), "replace any secrets" in output), ({after}, before != after))
 
     def test_after_the_reference(self):
         self.root.dpkg("-i", self.reference["1"])

@@ -123,8 +123,9 @@ class Service:
         run("systemctl", "daemon-reload")
 
     def _install(self, uploads: dict[str, str]) -> None:
+        run("groupadd", "--system", "--force", "influxdb")
         if attempt("getent", "passwd", "influxdb").returncode != 0:
-            run("useradd", "--system", "--user-group", "--home-dir", "/var/lib/influxdb", "--shell",
+            run("useradd", "--system", "--gid", "influxdb", "--home-dir", "/var/lib/influxdb", "--shell",
                 "/usr/sbin/nologin", "influxdb")
         if not configs.parser_name():
             install_packages(configs.PARSER_PACKAGE)
