@@ -7,6 +7,7 @@
 packages in an empty Debian as the README says, and runs the quick start there without root.
 """
 import argparse
+import contextlib
 import os
 import shutil
 import socket
@@ -69,9 +70,19 @@ def follow_quick_start(case, shell, **options):
     case.assertEqual(outputs[8].count("Failed to connect"), 3, outputs[8])
 
 
+@contextlib.contextmanager
+def trial_shell():
+    """The trial's processes have their own groups, so they would outlive the shell of a failed test."""
+    with shell_blocks.shell(PROGRAMS) as shell:
+        try:
+            yield shell
+        finally:
+            shell.run([Block("almanac-trial stop; almanac-trial stop -dir moved")])
+
+
 class QuickStart(unittest.TestCase):
     def test_runs_as_written(self):
-        with shell_blocks.shell(PROGRAMS) as shell:
+        with trial_shell() as shell:
             follow_quick_start(self, shell)
 
 
@@ -94,13 +105,13 @@ class FromPackages(unittest.TestCase):
         with shell_blocks.shell({}) as shell:
             shell.run([prepare, shell_blocks.extract(README, "Install")[0]], path | proxies, 600, enter)
             follow_quick_start(self, shell, variables={**path, "HOME": "/home/reader"}, prefix=[
-                "unshare", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh",
+                "unshare", "--net", "--pid", "--kill-child", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh",
                 *enter, "--setuid=4242", "--setgid=4242"])
 
 
 class Trial(unittest.TestCase):
     def setUp(self):
-        self.shell = self.enterContext(shell_blocks.shell(PROGRAMS))
+        self.shell = self.enterContext(trial_shell())
 
     def run_commands(self, commands, **variables):
         return self.shell.run([Block(commands)], variables)[0]
@@ -138,7 +149,7 @@ class Trial(unittest.TestCase):
             self.assert_refused(arguments, 2, "see almanac-trial help")
         self.assert_refused("status", 1, "there is no cluster")
         with socket.create_server(("127.0.8.2", 28086)):
-            self.assert_refused("start -net 127.0.8", 1, "127.0.8.2:28086 is in use")
+            self.assert_refused("start -net 127.0.8", 1, f"127.0.8.2:28086 is in use by process {os.getpid()} ")
         self.assertEqual(list(self.shell.directory.iterdir()), [])
         (self.shell.directory / "mine").touch()
         self.assert_refused("start -dir .", 1, "has other files")
@@ -147,6 +158,43 @@ class Trial(unittest.TestCase):
     def test_a_failed_start_leaves_no_process(self):
         self.assert_refused("start -net 127.0.7 -influxd false", 1, "data. has exited")
         self.assertEqual(self.run_commands("almanac-trial status").count(" down "), 5)
+
+    def test_ctrl_c_for_the_caller_leaves_the_cluster(self):
+        self.run_commands("trap : INT; almanac-trial start; kill -s INT 0")
+        self.assertNotIn("down", self.run_commands("almanac-trial status"))
+
+    def test_an_interrupted_start_leaves_no_process_and_can_be_repeated(self):
+        for file, text in (("meta1/config", "dir"), ("data2/log", "."), ("meta1/log", "add-meta|/join")):
+            with self.subTest(file):
+                self.run_commands(f"set -m; almanac-trial start & until grep -sqE '{text}' {FILES}/{file}; do :; done\n"
+                                  "kill -s INT -- -$!; if wait $!; then false; fi")
+                self.assertEqual(self.run_commands("almanac-trial status").count(" down "), 5)
+                self.assertEqual(self.run_commands("almanac-trial start; almanac-trial stop -wipe").count(" joined "), 2)
+
+    def test_a_cluster_whose_directory_was_deleted_is_named_and_stopped(self):
+        self.run_commands(f"almanac-trial start; mv {FILES} deleted; rm -r deleted")
+        self.assert_refused("start", 1, "its processes still run .*almanac-trial stop")
+        self.assert_refused("start -dir moved", 1, rf"in use by process \d+ \(influxd-meta .*{FILES}/meta1/config\)")
+        self.assertIn("Another one runs in", self.run_commands("almanac-trial stop -dir moved"))
+        self.assertIn("Stopped the cluster", self.run_commands("almanac-trial stop -wipe; almanac-trial start"))
+
+    def test_a_moved_cluster_keeps_its_points(self):
+        self.run_commands("almanac-trial start; curl -fsS 127.0.0.1:28086/query -d 'q=CREATE DATABASE db'\n"
+                          f"curl -fsS '127.0.0.1:28086/write?db=db&consistency=all' -d 'm v=1 1'; mv {FILES} moved")
+        self.assert_refused("start -dir moved", 1, "was moved from .* almanac-trial stop -dir")
+        self.assertIn(",1]]", self.run_commands(
+            f"almanac-trial stop -dir moved; rm -rf {FILES}; almanac-trial start -dir moved; test ! -e {FILES}\n"
+            "curl -fsS '127.0.0.2:28086/query?db=db' -d 'q=SELECT count(v) FROM m'"))
+
+    def test_a_user_cannot_stop_the_cluster_of_root(self):
+        if "4294967295" not in Path("/proc/self/uid_map").read_text():
+            self.skipTest("it needs root")
+        self.run_commands("almanac-trial start -servers 1 -data 0; chmod 0755 . ..")
+        for mode in ("0755", "0700"):
+            self.assertRegex(self.run_commands(
+                f"chmod {mode} {FILES}; setpriv --reuid nobody --regid nogroup --clear-groups bash -s stop -wipe "
+                '<"$(type -P almanac-trial)" || echo $?'), r"cannot stop meta1 .* belongs to root.*\n1\n$")
+        self.assertIn("leader", self.run_commands("almanac-trial status"))
 
 
 class Runner(unittest.TestCase):
