@@ -273,7 +273,7 @@ class Console(unittest.TestCase):
             fill(cluster, "db", 2, 2)
             shard = min(cluster.shards("db"))
             with self.shown(cluster.nodes[0]) as page:
-                page.wait_text(".figure", "Replicas verified", "100%", "of the 2 shards at rest")
+                page.wait_text(".figure", "Replicas verified", "2 of 2", "100% of the 2 shards at rest")
                 first.write_shard("db", shard, data_node.points(500, START + DAY // 2))
                 page.wait("the finding", lambda: "1 incomplete" in str(page.texts(".figure")), 120)
                 page.wait_text(".verdict", "warning")

@@ -69,11 +69,10 @@ const verified = ({ shards, verification, 'verification_backlog': backlog }) => 
   const findings = [finding('warn', shards.incomplete, 'incomplete'), finding('warn', shards.conflicting, 'conflicting')];
   if (verification === 'off') return figure('Replicas verified', 'off', findings, h('div', {}, '[shards] verify-interval is 0'));
   if (shards.replicated === 0) return figure('Replicas verified', '–', 'No shard has several owners');
-  // The shards at rest lead, because only their share should reach 100%.
-  const atRest = backlog && (backlog.shards_at_rest > 0 ? `${backlog.verified_at_rest_percent}%` : '–');
-  return figure('Replicas verified', atRest || `${shards.verified_percent}%`, findings,
-    h('div', {}, !backlog ? `${count(shards.verified)} of ${plural(shards.replicated, 'replicated shard')}` :
-      backlog.shards_at_rest > 0 ? `of the ${plural(backlog.shards_at_rest, 'shard')} at rest` : 'No replicated shard is at rest'),
+  // Only the share of the shards at rest should reach 100%, but those can be a small part of all.
+  return figure('Replicas verified', `${count(shards.verified)} of ${count(shards.replicated)}`, findings,
+    backlog && h('div', {}, backlog.shards_at_rest === 0 ? 'No replicated shard is at rest' :
+      `${backlog.verified_at_rest_percent}% of the ${plural(backlog.shards_at_rest, 'shard')} at rest`),
     backlog && backlog.shards > 0 && h('div', {}, `${count(backlog.shards)} to compare: ${bytes(backlog.bytes)}`,
       Boolean(backlog.seconds) && `, about ${span(backlog.seconds || 0)}`),
     backlog && backlog.busy_shards > 0 && h('div', {}, `${count(backlog.busy_shards)} recently written`));
