@@ -169,7 +169,8 @@ class Trial(unittest.TestCase):
                 self.run_commands(f"set -m; almanac-trial start & until grep -sqE '{text}' {FILES}/{file}; do :; done\n"
                                   "kill -s INT -- -$!; if wait $!; then false; fi")
                 self.assertEqual(self.run_commands("almanac-trial status").count(" down "), 5)
-                self.assertEqual(self.run_commands("almanac-trial start; almanac-trial stop -wipe").count(" joined "), 2)
+                output = self.run_commands("almanac-trial start; almanac-trial stop -wipe")
+                self.assertEqual(output.count(" joined "), 2)
 
     def test_a_cluster_whose_directory_was_deleted_is_named_and_stopped(self):
         self.run_commands(f"almanac-trial start; mv {FILES} deleted; rm -r deleted")
