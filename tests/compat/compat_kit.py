@@ -14,6 +14,7 @@ sys.path.insert(0, str(HERE.parent / "cluster"))
 import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
 import released  # noqa: E402
+import wire  # noqa: E402
 
 RELEASES = released.ALL
 #: The recorded leases outlast every test.
@@ -53,6 +54,27 @@ def identity_in(folder):
 def wait_ready(node):
     pc.wait_for(f"{node.name} is ready", lambda: pc.request(node.http, "GET", "/ready")[0] == 200, 30)
     return node
+
+
+def stored_absences(node):
+    """Makes the server take a snapshot, and returns the absences in it, because no response shows them."""
+    def snapshots():
+        return sorted(Path(node.dir).glob("raft/snapshots/*.snap"))
+
+    def values(message, number):
+        return [value for found, _, value in wire.fields_of(message) if found == number]
+    before = snapshots()
+    node.execute(wire.encode_command(wire.command("UpdateUser", Name="nobody", Hash="f" * 70000)))
+    pc.wait_for("a snapshot", lambda: snapshots() != before)
+    file, state = snapshots()[-1].read_bytes(), b""
+    at = int.from_bytes(file[12:16], "little")
+    while size := int.from_bytes(file[at:at + 4], "little"):
+        state += file[at + 8:at + 8 + size]
+        at += 8 + size
+    observations, = (each for record in values(state, 2) for each in values(record, 55))
+    return [{"node": values(absence, 1)[0], "left-at": values(absence, 2)[0], "returned-at": values(absence, 3)[0],
+             "started": values(absence, 4)[0], "senders": [values(debt, 1)[0] for debt in values(absence, 5)]}
+            for absence in values(observations, 10)]
 
 
 def compile_client(name, prefix, folder):

@@ -105,5 +105,9 @@ class InterfacesOfVersion09Test(InterfacesTest):
     release = released.VERSION_0_9
 
 
+class InterfacesOfLevel12Test(InterfacesTest):
+    release = released.LEVEL_12
+
+
 if __name__ == "__main__":
     harness.main()

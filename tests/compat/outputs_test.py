@@ -70,6 +70,9 @@ class ReleasesTest(unittest.TestCase):
     def test_version_0_9(self):
         self.compare(released.VERSION_0_9)
 
+    def test_level_12(self):
+        self.compare(released.LEVEL_12)
+
 
 class ShapesTest(unittest.TestCase):
     def test_each_kind_of_break_in_json_is_reported(self):

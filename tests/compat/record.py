@@ -18,6 +18,7 @@ from compat_kit import (RELEASES, SETTINGS, call_every_function, compile_client,
                         program, released, run, wait_ready, write_journal)
 import command_ids
 import offered
+import record_absences
 import record_disks
 import record_doubts
 import record_jobs
@@ -190,6 +191,8 @@ def main():
             write_json(release, "turns.json", record_turns.record(out))
         if release not in RELEASES[:RELEASES.index(released.LEVEL_11)]:
             write_json(release, "doubts.json", record_doubts.record(out))
+        if release not in RELEASES[:RELEASES.index(released.LEVEL_12)]:
+            write_json(release, "absences.json", record_absences.record(out))
         with tarfile.open(fixture(release, "files.tar.xz"), "w:xz") as archive:
             for folder in sorted(out.iterdir()):
                 archive.add(folder, folder.name)

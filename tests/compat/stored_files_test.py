@@ -6,7 +6,8 @@ import json
 import unittest
 from pathlib import Path
 
-from compat_kit import SETTINGS, harness, identity_in, pc, program, recorded, released, run, unpack, wait_ready
+from compat_kit import (SETTINGS, harness, identity_in, pc, program, recorded, released, run, stored_absences, unpack,
+                        wait_ready)
 import wire
 
 #: `recover` and `import` skip ids that the old cluster may have used.
@@ -164,6 +165,10 @@ class StoredFilesOfVersion09Test(StoredFilesTest):
     release = released.VERSION_0_9
 
 
+class StoredFilesOfLevel12Test(StoredFilesTest):
+    release = released.LEVEL_12
+
+
 class JobsAndRolesTest(ServerCase):
     release = released.LEVEL_4
 
@@ -214,6 +219,10 @@ class JobsAndRestoresOfLevel11Test(JobsAndRolesTest):
 
 class JobsAndRestoresOfVersion09Test(JobsAndRolesTest):
     release = released.VERSION_0_9
+
+
+class JobsAndRestoresOfLevel12Test(JobsAndRolesTest):
+    release = released.LEVEL_12
 
 
 class ShardNotesTest(ServerCase):
@@ -275,6 +284,10 @@ class ShardNotesOfVersion09Test(ShardNotesTest):
     release = released.VERSION_0_9
 
 
+class ShardNotesOfLevel12Test(ShardNotesTest):
+    release = released.LEVEL_12
+
+
 class DisksAndPlacementTest(ServerCase):
     """No data node runs, so the server knows these facts only from the release's files."""
 
@@ -333,6 +346,10 @@ class DisksAndPlacementOfVersion09Test(DisksAndPlacementTest):
     release = released.VERSION_0_9
 
 
+class DisksAndPlacementOfLevel12Test(DisksAndPlacementTest):
+    release = released.LEVEL_12
+
+
 class DatabaseMovesTest(ServerCase):
     """The log finishes a move that is half done in the snapshot, cancels a second, and leaves a third paused."""
 
@@ -364,6 +381,10 @@ class DatabaseMovesOfLevel11Test(DatabaseMovesTest):
 
 class DatabaseMovesOfVersion09Test(DatabaseMovesTest):
     release = released.VERSION_0_9
+
+
+class DatabaseMovesOfLevel12Test(DatabaseMovesTest):
+    release = released.LEVEL_12
 
 
 class QueryRunnersTest(ServerCase):
@@ -400,6 +421,10 @@ class QueryRunnersOfVersion09Test(QueryRunnersTest):
     release = released.VERSION_0_9
 
 
+class QueryRunnersOfLevel12Test(QueryRunnersTest):
+    release = released.LEVEL_12
+
+
 class RestartsAndExpiryTest(QueryRunnersTest):
     release = released.LEVEL_10
     name = "turns"
@@ -411,6 +436,10 @@ class RestartsAndExpiryOfLevel11Test(RestartsAndExpiryTest):
 
 class RestartsAndExpiryOfVersion09Test(RestartsAndExpiryTest):
     release = released.VERSION_0_9
+
+
+class RestartsAndExpiryOfLevel12Test(RestartsAndExpiryTest):
+    release = released.LEVEL_12
 
 
 class DoubtsTest(ServerCase):
@@ -439,6 +468,28 @@ class DoubtsTest(ServerCase):
 
 class DoubtsOfVersion09Test(DoubtsTest):
     release = released.VERSION_0_9
+
+
+class DoubtsOfLevel12Test(DoubtsTest):
+    release = released.LEVEL_12
+
+
+class AbsencesTest(ServerCase):
+    """A server that had lost the record would open a new one, with a later time."""
+
+    release = released.LEVEL_12
+
+    def assert_absence_is_whole(self, name):
+        self.place(name)
+        for _ in range(2):
+            self.assertIn(recorded(self.release, "absences.json"), stored_absences(wait_ready(self.node.start())))
+            self.restart_at_the_supported_level()
+
+    def test_log(self):
+        self.assert_absence_is_whole("absences_in_log")
+
+    def test_snapshot(self):
+        self.assert_absence_is_whole("absences_in_snapshot")
 
 
 if __name__ == "__main__":

@@ -31,7 +31,7 @@ READING_ROUTES = ("/data-nodes?refresh=true /shard-health?refresh=true /cluster-
                   "/shard-map/cell?database=db&policy=rp&first={first}&last={first}&node={owner} /show-shards "
                   "/show-shards?verbose=true /restores /jobs /jobs?id={job} /strays /copy-shard-status /live /ready "
                   "/health /meta-nodes /user /role /metrics /workload /data-ready?node={a} /data-ready "
-                  "/placement /usage /candidacy /read-verdict?node={a}&start=1").split()
+                  "/placement /usage /candidacy /fit-shards /read-verdict?node={a}&start=1").split()
 #: A BeginRestore of one empty database.
 BEGIN_RESTORE = wire.vi(1, 1070) + wire.ld(1170, wire.ld(1, b"source") + wire.ld(2, b"backup") + wire.vi(3, 1)
                                            + wire.vi(4, 1) + wire.ld(5, wire.ld(1, b"empty") + wire.ld(2, b"")))

@@ -143,7 +143,7 @@ class Released(release.Case):
 
 
 class LastReleased(Released):
-    commit, version = released.VERSION_0_9, "0.9.0"
+    commit, version = released.LEVEL_12, "0.10.0"
     is_together = True
 
 

@@ -71,5 +71,9 @@ class BucketOfVersion09(BucketOfLevel8):
     release = released.VERSION_0_9
 
 
+class BucketOfLevel12(BucketOfLevel8):
+    release = released.LEVEL_12
+
+
 if __name__ == "__main__":
     bucket_kit.main()

@@ -81,5 +81,9 @@ class ToolOfVersion09(ToolOfLevel5):
     release = released.VERSION_0_9
 
 
+class ToolOfLevel12(ToolOfLevel5):
+    release = released.LEVEL_12
+
+
 if __name__ == "__main__":
     scenario.main()

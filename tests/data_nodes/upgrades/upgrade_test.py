@@ -146,6 +146,10 @@ class MovesOfVersion09(MovesOfLevel4):
     release, level = released.VERSION_0_9, 11
 
 
+class MovesOfLevel12(MovesOfLevel4):
+    release, level = released.LEVEL_12, 12
+
+
 class Rebalances(UpgradeCase):
     def test_a_rolling_upgrade_in_the_middle_of_a_rebalance(self):
         """The old job ends shard by shard. The next one moves the databases as a whole."""
@@ -284,6 +288,10 @@ class RefillsOfVersion09(Refills):
     release = released.VERSION_0_9
 
 
+class RefillsOfLevel12(Refills):
+    release = released.LEVEL_12
+
+
 class Restores(UpgradeCase):
     """The servers and the tool of the release make the backup, and begin the restore."""
 
@@ -382,6 +390,10 @@ class RestoresOfLevel11(Restores):
 
 class RestoresOfVersion09(Restores):
     release, level = released.VERSION_0_9, 11
+
+
+class RestoresOfLevel12(Restores):
+    release, level = released.LEVEL_12, 12
 
 
 class LostShards(UpgradeCase):
