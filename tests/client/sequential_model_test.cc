@@ -26,6 +26,7 @@
 #include "client_test_kit.h"
 #include "lagging_client.h"
 #include "testing/cluster/meta_server_process.h"
+#include "testing/coverage.h"
 
 namespace almanac::testing {
 namespace {
@@ -120,7 +121,9 @@ class SequentialModel : public ::testing::Test {
     const std::string code = Send(call, client);
     const bool has_waited = TestNow() - began >= kFallbackAfter;
     SCOPED_TRACE(call.name + " gets \"" + call.creates + "\": " + code);
-    ++codes_[code];
+    ++coverage_[code == "ok" ? std::string(call.creates.empty() ? "drop " : "create ") +
+                                   (call.is_user ? "user" : "database")
+                             : code];
     if (code == "unknown_outcome" || code == "not_yet_visible") {
       ++generation_;  // The command may still arrive, so its name is not used again.
       return;
@@ -132,7 +135,7 @@ class SequentialModel : public ::testing::Test {
     const bool may_fall_back = has_waited && (call.is_user || call.creates == "autogen") &&
                                !call.creates.empty() && code == "ok";
     if (may_fall_back && !HasTakenEffect(call, value, next)) {
-      ++codes_["fallback"];
+      ++coverage_["fallback"];
     } else if (code == "unavailable" || code == "timeout") {
       EXPECT_TRUE(has_waited);
     } else {
@@ -165,15 +168,19 @@ class SequentialModel : public ::testing::Test {
   }
 
   /// In turn: a transfer, the death of the leader, and a loss of the quorum.
-  void Strike(int number, Random& random) {
+  void Strike(int number, Random& random, Coverage& strikes) {
     std::this_thread::sleep_for(milliseconds(500 + random.Below(1000)));
     const std::size_t leader = group_.Leader().value_or(group_.size());
     ASSERT_LT(leader, group_.size());
     std::vector<std::size_t> victims;
     if (number % 2 == 1) victims.push_back(leader);
     if (number % 4 == 3) victims.push_back((leader + 1) % group_.size());
-    if (victims.empty()) (void)group_.server(leader).Post("/transfer-leader");
+    if (victims.empty()) {
+      (void)group_.server(leader).Post("/transfer-leader");
+      if (group_.Leader().value_or(leader) != leader) ++strikes["transfer"];
+    }
     for (const std::size_t victim : victims) group_.server(victim).Kill();
+    if (!victims.empty()) ++strikes[victims.size() > 1 ? "loss of the quorum" : "killed leader"];
     if (victims.size() > 1) std::this_thread::sleep_for(kFallbackAfter);
     std::this_thread::sleep_for(milliseconds(random.Below(1000)));
     for (const std::size_t victim : victims) group_.server(victim).Start();
@@ -198,7 +205,7 @@ class SequentialModel : public ::testing::Test {
   std::list<LaggingClient> clients_;
   std::map<std::string, Value> model_;
   int generation_ = 0;
-  std::map<std::string, int> codes_;
+  Coverage coverage_;  ///< Of the calling thread.
   std::mutex mutex_;
   std::vector<Tenure> tenures_;  ///< Guarded by mutex_.
 };
@@ -219,14 +226,19 @@ TEST_F(SequentialModel, ExplainsEveryResultAndNoLeasesOverlap) {
     });
   }
   // On this thread, because a server ends with the thread that has started it.
-  for (int number = 0; number < kStrikes && !HasFailure(); ++number) Strike(number, random);
+  Coverage strikes;
+  for (int number = 0; number < kStrikes && !HasFailure(); ++number)
+    Strike(number, random, strikes);
   is_striking = false;
   caller.join();
   threads.clear();
   ExpectOneHolderAtATime();
-  for (const char* code : {"ok", "rejected", "exists"}) EXPECT_GT(codes_[code], 0) << code;
-  for (const auto& [code, count] : codes_) std::cout << code << ": " << count << "\n";
-  std::cout << "grants: " << tenures_.size() << "\n";
+  coverage_.merge(strikes);
+  coverage_["lease"] = tenures_.size();
+  EXPECT_EQ(ReportUnreached(coverage_, {"transfer", "killed leader", "loss of the quorum",
+                                        "create database", "drop database", "create user",
+                                        "drop user", "rejected", "exists", "lease"}),
+            "");
 }
 
 }  // namespace

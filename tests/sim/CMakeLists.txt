@@ -2,6 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Whole groups in the stepped simulator: scenarios, traps with their guards on and off, random faults from seeds.
+
+# The test and its samples must run enough seeds to check their coverage. Under a sanitizer, they may run fewer.
+function(almanac_require_coverage test)
+  if(TEST ${test} AND NOT ALMANAC_SANITIZE)
+    set_property(TEST ${test} APPEND PROPERTY FAIL_REGULAR_EXPRESSION "Coverage was not checked")
+  endif()
+endfunction()
+
 set(trap_sources
   scenario.cc trap_scenarios_adapter.cc trap_scenarios_calls.cc trap_scenarios_engine.cc)
 almanac_test(raft_scenarios_test
@@ -11,6 +19,7 @@ almanac_test(raft_scenarios_test
 # ASan would take minutes for these seeds, and the scenarios and guards run the same code.
 almanac_test(raft_seeds_test TIER release PRESETS release SOURCES raft_seeds_test.cc raft_workload.cc seeds_main.cc
   DEPS almanac_sim LABELS sim TIMEOUT 600 OPTIMIZED)
+almanac_require_coverage(raft_seeds_test)
 almanac_sample(raft_seeds_test TIER quick ARGS --first 100)
 target_compile_definitions(raft_seeds_test PRIVATE
   ALMANAC_SIM_REGRESSIONS="${CMAKE_CURRENT_SOURCE_DIR}/regressions.txt")

@@ -194,8 +194,12 @@ class ExactlyOnceWorld {
     return sum;
   }
   [[nodiscard]] std::uint64_t attempts() const { return attempts_; }
-  [[nodiscard]] std::uint64_t elections() { return group_.checker().elections(); }
-  [[nodiscard]] std::uint64_t snapshots() const { return group_.snapshots_received(); }
+  void AddCoverageTo(Coverage& sum) {
+    for (const auto& [kind, count] : world_.coverage()) sum[kind] += count;
+    sum["command"] += commands();
+    sum["election"] += group_.checker().elections();
+    sum["received snapshot"] += group_.snapshots_received();
+  }
 
  private:
   static constexpr std::size_t kClients = 5;
@@ -217,6 +221,7 @@ class ExactlyOnceWorld {
   }
 
   Random& random() { return world_.random(); }
+  void Count(const char* kind) { ++world_.coverage()[kind]; }
   Duration UpTo(std::uint64_t millis) { return milliseconds(random().Below(millis + 1)); }
 
   void Step(SimClient& client) {
@@ -244,7 +249,8 @@ class ExactlyOnceWorld {
           if (!group_.member(to).is_up()) return;
           machines_.at(to)->store().Execute(
               command, [this, &client, sequence](const Result<store::Executed>& result) {
-                if (!result || random().Chance(0.3)) return;  // Refused, or the answer is lost.
+                if (!result) return;
+                if (random().Chance(0.3)) return Count("lost answer");
                 world_.queue().After(UpTo(20), [this, &client, sequence, executed = *result] {
                   OnAnswer(client, sequence, executed);
                 });
@@ -262,11 +268,11 @@ class ExactlyOnceWorld {
       if (executed.outcome.error != "session expired" || !is_late) {
         world_.Violation(name + ": " + executed.outcome.error);
       }
-      return;
+      return Count("refused late copy");
     }
     if (known != client.answers.end()) {
       if (known->second != executed.index) world_.Violation(name + " has two answers");
-      return;
+      return Count("repeated answer");
     }
     client.answers[sequence] = executed.index;
     if (sequence == client.sequence) client.is_waiting = false;
@@ -285,6 +291,7 @@ class ExactlyOnceWorld {
 
   void StartAgain(RaftId id, Duration later) {
     if (!group_.member(id).is_up()) return;
+    Count(id == group_.Leader() ? "crash of a leader" : "crash of another member");
     group_.Crash(id);
     world_.queue().After(later, [this, id] {
       starting_ = id;
@@ -313,27 +320,24 @@ class ExactlyOnceWorld {
 };
 
 TEST(ExactlyOnceSeeds, EveryCommandIsExecutedOnceAndAnsweredTheSame) {
-  std::uint64_t commands = 0;
+  Coverage coverage;
   std::uint64_t attempts = 0;
-  std::uint64_t elections = 0;
-  std::uint64_t snapshots = 0;
   for (std::uint64_t seed = 1; seed <= 40; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     ExactlyOnceWorld world(seed);
     world.Run();
     ASSERT_EQ(world.violations(), std::vector<std::string>());
-    commands += world.commands();
     attempts += world.attempts();
-    elections += world.elections();
-    snapshots += world.snapshots();
+    world.AddCoverageTo(coverage);
   }
-  std::printf("%llu commands in %llu attempts, %llu elections, %llu snapshots sent\n",
-              static_cast<unsigned long long>(commands), static_cast<unsigned long long>(attempts),
-              static_cast<unsigned long long>(elections),
-              static_cast<unsigned long long>(snapshots));
-  EXPECT_GT(commands, 40U * 100U);
-  EXPECT_GT(attempts, 2 * commands);
-  EXPECT_GT(elections, 80U);
+  EXPECT_EQ(ReportUnreached(coverage, {"lost packet", "duplicated packet", "reordered packet",
+                                       "partition", "crash of a leader", "crash of another member",
+                                       "lost write", "lost answer", "repeated answer",
+                                       "refused late copy", "received snapshot"}),
+            "");
+  EXPECT_GT(coverage["command"], 40U * 100U);
+  EXPECT_GT(attempts, 2 * coverage["command"]);
+  EXPECT_GT(coverage["election"], 80U);
 }
 
 }  // namespace

@@ -24,21 +24,28 @@ constexpr std::uint64_t kLast = 500;
 #endif
 
 int Main(const std::vector<std::string_view>& arguments) {
-  WorkloadCounts counts;
-  const auto run = [&counts](std::uint64_t seed, bool is_printing) {
+  const auto run = [](std::uint64_t seed, bool is_printing) {
     WorkloadResult result = RaftWorkload(seed, is_printing).Run();
-    if (result.counts.operations < kOperationsMin) {
-      result.violations.push_back("only " + std::to_string(result.counts.operations) +
+    if (result.operations < kOperationsMin) {
+      result.violations.push_back("only " + std::to_string(result.operations) +
                                   " operations: the seed tests too little");
     }
-    counts += result.counts;
-    return SeedOutcome{std::move(result.violations), result.trace};
+    return SeedOutcome{std::move(result.violations), result.trace, std::move(result.coverage)};
   };
+  const std::vector<std::string> claims = {
+      // Faults.
+      "lost packet", "duplicated packet", "reordered packet", "partition", "one-way partition",
+      "closed port of a dead peer", "closed port of a living peer", "lost write", "torn write",
+      "full disk", "hung write", "crash of a leader", "crash of another member",
+      "crash of all members",
+      // Operations.
+      "command", "read", "transfer", "added learner", "promotion", "removed voter",
+      "removed learner", "re-election", "received snapshot"};
   return SeedsMain({.name = "raft_seeds_test",
                     .regressions_path = ALMANAC_SIM_REGRESSIONS,
                     .last = kLast,
                     .run = run,
-                    .sums = [&counts] { return counts.ToString(); }},
+                    .claims = claims},
                    arguments);
 }
 

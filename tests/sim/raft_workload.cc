@@ -27,29 +27,6 @@ constexpr std::uint64_t kMembersMax = 14;
 
 }  // namespace
 
-WorkloadCounts& WorkloadCounts::operator+=(const WorkloadCounts& other) {
-  operations += other.operations;
-  acknowledged += other.acknowledged;
-  reads += other.reads;
-  changes += other.changes;
-  removals += other.removals;
-  elections += other.elections;
-  crashes += other.crashes;
-  snapshots_received += other.snapshots_received;
-  disk_faults += other.disk_faults;
-  packets += other.packets;
-  return *this;
-}
-
-std::string WorkloadCounts::ToString() const {
-  return "operations " + std::to_string(operations) + ", acknowledged " +
-         std::to_string(acknowledged) + ", reads " + std::to_string(reads) + ", changes " +
-         std::to_string(changes) + " (removals " + std::to_string(removals) + "), elections " +
-         std::to_string(elections) + ", crashes " + std::to_string(crashes) +
-         ", snapshots received " + std::to_string(snapshots_received) + ", disk faults " +
-         std::to_string(disk_faults) + ", packets " + std::to_string(packets);
-}
-
 RaftWorkload::RaftWorkload(std::uint64_t seed, bool is_printing, const GuardSwitches& guards)
     : world_(seed), random_(world_.random()), group_(world_, DrawMember(guards)) {
   world_.trace().Print(is_printing);
@@ -61,6 +38,12 @@ Duration RaftWorkload::Millis(std::uint64_t low, std::uint64_t width) {
 
 RaftId RaftWorkload::Pick(const std::vector<RaftId>& ids) {
   return ids.empty() ? RaftId() : ids[random_.Below(ids.size())];
+}
+
+SimGroup::Done RaftWorkload::Counted(const char* kind) {
+  return [this, kind](const Status& status) {
+    if (status) ++world_.coverage()[kind];
+  };
 }
 
 MemberOptions RaftWorkload::DrawMember(const GuardSwitches& guards) {
@@ -105,21 +88,20 @@ WorkloadResult RaftWorkload::Run() {
   DrawFaults();
   StartGroup();
   SafetyPhase();
+  Coverage& coverage = world_.coverage();
+  coverage["command"] = group_.proposals().ok;
+  coverage["read"] = group_.reads().ok;
+  coverage["re-election"] = std::max<std::uint64_t>(group_.checker().elections(), 1) - 1;
+  coverage["received snapshot"] = group_.snapshots_received();
   world_.network().faults() = NetworkFaults{.delay_max = milliseconds(5)};
   world_.network().HealAll();
   world_.RunFor(seconds(1));
   if (world_.violations().empty()) (void)group_.Converge();
   group_.checker().CheckNothingLost();
 
-  counts_.operations = group_.proposals().asked + group_.reads().asked + group_.changes().asked;
-  counts_.acknowledged = group_.checker().acknowledged();
-  counts_.reads = group_.reads().ok;
-  counts_.changes = group_.changes().ok;
-  counts_.elections = group_.checker().elections();
-  counts_.crashes = group_.crashes();
-  counts_.snapshots_received = group_.snapshots_received();
-  counts_.packets = world_.network().packets();
-  return {world_.violations(), world_.trace().digest(), counts_};
+  const std::uint64_t asked =
+      group_.proposals().asked + group_.reads().asked + group_.changes().asked;
+  return {world_.violations(), world_.trace().digest(), asked, coverage};
 }
 
 void RaftWorkload::SafetyPhase() {
@@ -144,9 +126,10 @@ void RaftWorkload::ClientStep(RaftId leader) {
   if (random_.Chance(0.8)) group_.Propose(leader, 1 + random_.Below(6));
   if (random_.Chance(0.15)) group_.Read(leader);
   if (random_.Chance(0.03)) {
-    group_.Transfer(leader, random_.Chance(0.3)
-                                ? RaftId()
-                                : Pick(group_.member(leader).status().configuration.voters));
+    group_.Transfer(
+        leader,
+        random_.Chance(0.3) ? RaftId() : Pick(group_.member(leader).status().configuration.voters),
+        Counted("transfer"));
   }
   if (random_.Chance(0.06)) MembershipStep(leader);
 }
@@ -174,7 +157,7 @@ void RaftWorkload::AddStep(RaftId leader, const Configuration& now) {
   const RaftId id = next_id_;
   next_id_ = next_id_.Next();
   group_.AddEmpty(id).disk().faults = disk_;
-  group_.AddLearner(leader, id);
+  group_.AddLearner(leader, id, Counted("added learner"));
 }
 
 void RaftWorkload::PromoteStep(RaftId leader, const MemberStatus& status) {
@@ -182,7 +165,7 @@ void RaftWorkload::PromoteStep(RaftId leader, const MemberStatus& status) {
   for (const consensus::PeerProgress& peer : status.peers) {
     if (!peer.is_learner || peer.needs_snapshot) continue;
     if (peer.matched.value() + kCaughtUp < status.last_index.value()) continue;
-    group_.Promote(leader, peer.id);
+    group_.Promote(leader, peer.id, Counted("promotion"));
     return;
   }
 }
@@ -192,13 +175,15 @@ void RaftWorkload::RemoveStep(RaftId leader, const Configuration& now) {
   std::erase(others, leader);
   const bool keeps_majority = now.voters.size() > 2 || random_.Chance(0.3);
   const RaftId id = Pick(others);
-  if (id != RaftId() && keeps_majority) Remove(leader, id);
+  if (id == RaftId() || !keeps_majority) return;
+  const bool is_voter = std::ranges::find(now.voters, id) != now.voters.end();
+  Remove(leader, id, is_voter ? "removed voter" : "removed learner");
 }
 
-void RaftWorkload::Remove(RaftId leader, RaftId id) {
-  group_.Remove(leader, id, [this, id](const Status& status) {
+void RaftWorkload::Remove(RaftId leader, RaftId id, const char* kind) {
+  group_.Remove(leader, id, [this, id, kind](const Status& status) {
     if (!status) return;
-    ++counts_.removals;
+    ++world_.coverage()[kind];
     // It may wipe itself from now on; not inside the leader's call, which may be deep in the
     // member's peers.
     world_.queue().After(Duration(0), [this, id] { group_.Retire(id); });
@@ -209,7 +194,7 @@ void RaftWorkload::Remove(RaftId leader, RaftId id) {
 void RaftWorkload::FinishRemovals(RaftId leader, const Configuration& now) {
   for (const RaftId id : group_.ids()) {
     if (now.Contains(id)) continue;
-    Remove(leader, id);
+    Remove(leader, id, "repeated removal");
     return;
   }
 }
@@ -221,6 +206,7 @@ void RaftWorkload::ClosePort(RaftId id) {
 }
 
 void RaftWorkload::CrashFor(RaftId id, Duration time) {
+  ++world_.coverage()[id == group_.Leader() ? "crash of a leader" : "crash of another member"];
   group_.Crash(id);
   if (random_.Chance(0.5)) ClosePort(id);
   world_.queue().After(time, [this, id] { group_.Start(id); });
@@ -231,6 +217,7 @@ void RaftWorkload::CrashStep() {
     if (const RaftId id = Pick(group_.ids_up()); id != RaftId()) CrashFor(id, Millis(10, 800));
   }
   if (random_.Chance(0.002)) {
+    if (group_.ids_up().size() > 1) ++world_.coverage()["crash of all members"];
     for (const RaftId id : group_.ids_up()) CrashFor(id, Millis(10, 300));
   }
 }
@@ -252,7 +239,6 @@ void RaftWorkload::DiskStep() {
   if (!random_.Chance(0.006)) return;
   const RaftId id = Pick(group_.ids());
   const bool is_full = random_.Chance(0.5);
-  ++counts_.disk_faults;
   if (is_full) {
     group_.member(id).disk().faults.is_full = true;
   } else {

@@ -20,27 +20,11 @@ namespace almanac::testing::sim {
 /// Commands that a seed asks for at least.
 inline constexpr std::uint64_t kOperationsMin = 500;
 
-/// What one seed did; summed up over seeds.
-struct WorkloadCounts {
-  std::uint64_t operations = 0;
-  std::uint64_t acknowledged = 0;
-  std::uint64_t reads = 0;
-  std::uint64_t changes = 0;
-  std::uint64_t removals = 0;
-  std::uint64_t elections = 0;
-  std::uint64_t crashes = 0;
-  std::uint64_t snapshots_received = 0;
-  std::uint64_t disk_faults = 0;
-  std::uint64_t packets = 0;
-
-  WorkloadCounts& operator+=(const WorkloadCounts& other);
-  [[nodiscard]] std::string ToString() const;
-};
-
 struct WorkloadResult {
   std::vector<std::string> violations;
   Digest trace;
-  WorkloadCounts counts;
+  std::uint64_t operations = 0;  ///< That were requested.
+  Coverage coverage;
 };
 
 /// The seed draws the configuration, too (swarm testing): sizes, limits, fault rates.
@@ -64,7 +48,7 @@ class RaftWorkload {
   void AddStep(RaftId leader, const consensus::Configuration& now);
   void PromoteStep(RaftId leader, const consensus::MemberStatus& status);
   void RemoveStep(RaftId leader, const consensus::Configuration& now);
-  void Remove(RaftId leader, RaftId id);
+  void Remove(RaftId leader, RaftId id, const char* kind);
   void FinishRemovals(RaftId leader, const consensus::Configuration& now);
   /// Most members find the port of `id` closed.
   void ClosePort(RaftId id);
@@ -72,6 +56,8 @@ class RaftWorkload {
   void CutStep();
   void DiskStep();
   void CrashFor(RaftId id, Duration time);
+  /// Counts the request as `kind` if it succeeds.
+  [[nodiscard]] SimGroup::Done Counted(const char* kind);
   [[nodiscard]] RaftId Pick(const std::vector<RaftId>& ids);
   [[nodiscard]] Duration Millis(std::uint64_t low, std::uint64_t width);
 
@@ -80,7 +66,6 @@ class RaftWorkload {
   DiskFaults disk_;
   SimGroup group_;
   RaftId next_id_;
-  WorkloadCounts counts_;
 };
 
 }  // namespace almanac::testing::sim

@@ -7,10 +7,12 @@
 #include "seeds_main.h"
 
 #include <charconv>
+#include <cinttypes>
 #include <csignal>
 #include <cstdio>
 #include <fstream>
 #include <optional>
+#include <utility>
 
 #include <sys/wait.h>
 #include <unistd.h>
@@ -21,6 +23,9 @@
 
 namespace almanac::testing::sim {
 namespace {
+
+/// Fewer seeds may miss a rare kind by chance. Every tier runs at least so many.
+constexpr std::uint64_t kSeedsForCoverage = 100;
 
 // For the signal handler: what to say when the engine or a CHECK aborts.
 char reproduce_line[128];
@@ -125,6 +130,7 @@ class Runner {
     }
     if (!outcome.violations.empty()) Failed();
     ++seeds_;
+    for (const auto& [kind, count] : outcome.coverage) coverage_[kind] += count;
     return outcome.trace;
   }
 
@@ -135,10 +141,35 @@ class Runner {
     Failed();
   }
 
-  [[nodiscard]] int Finish() const {
-    std::printf("%llu seeds, %llu failed; %s\n", static_cast<unsigned long long>(seeds_),
-                static_cast<unsigned long long>(failed_), program_.sums().c_str());
-    return failed_ == 0 && seeds_ > 0 ? 0 : 1;
+  /// A child process passes its counts to the parent in a file.
+  void WriteCounts(std::FILE* file) const {
+    std::fprintf(file, "%" PRIu64 " %" PRIu64 "\n", seeds_, failed_);
+    for (const auto& [kind, count] : coverage_) {
+      std::fprintf(file, "%" PRIu64 " %s\n", count, kind.c_str());
+    }
+  }
+
+  void AddCounts(std::FILE* file) {
+    std::rewind(file);
+    std::uint64_t count = 0;
+    std::uint64_t failed = 0;
+    if (std::fscanf(file, "%" SCNu64 " %" SCNu64, &count, &failed) != 2) return;
+    seeds_ += count;
+    failed_ += failed;
+    char kind[100];
+    while (std::fscanf(file, "%" SCNu64 " %99[^\n]", &count, kind) == 2) coverage_[kind] += count;
+  }
+
+  [[nodiscard]] bool Finish(bool checks_coverage) const {
+    std::printf("%" PRIu64 " seeds, %" PRIu64 " failed\n", seeds_, failed_);
+    const std::string unreached = ReportUnreached(coverage_, program_.claims);
+    if (!checks_coverage) {
+      std::printf("Coverage was not checked: it needs %" PRIu64 " seeds\n", kSeedsForCoverage);
+    } else if (!unreached.empty()) {
+      std::fprintf(stderr, "no seed reached: %s\n", unreached.c_str());
+      return false;
+    }
+    return failed_ == 0 && seeds_ > 0;
   }
 
  private:
@@ -151,21 +182,23 @@ class Runner {
   const bool is_printing_;
   std::uint64_t seeds_ = 0;
   std::uint64_t failed_ = 0;
+  Coverage coverage_;
 };
 
 /// Runs what the options say, in this process and those that it starts.
 int RunAll(const SeedsProgram& program, const Options& options) {
   Runner runner(program, options.is_printing);
   const unsigned processes = options.is_ci ? program.processes : 1;
-  std::vector<pid_t> children;
+  std::vector<std::pair<pid_t, std::FILE*>> children;
   unsigned self = 0;
   for (unsigned i = 1; i < processes && self == 0; ++i) {
+    std::FILE* counts = std::tmpfile();
+    CHECK(counts != nullptr, "cannot create a temporary file for the counts of a child process");
     const pid_t child = fork();
     CHECK(child >= 0, "cannot fork; a share of the seeds would not run");
     if (child == 0) self = i;
-    if (child > 0) children.push_back(child);
+    children.emplace_back(child, counts);
   }
-  if (self != 0) children.clear();
   if (options.is_ci && self == 0) {
     for (const std::uint64_t seed : KeptSeeds(program.regressions_path)) runner.Run(seed);
     runner.CheckRepeats(program.first);
@@ -178,15 +211,20 @@ int RunAll(const SeedsProgram& program, const Options& options) {
     return options.minutes > 0 ? clock.Now() < until : seed <= options.last;
   };
   for (; has_more(); seed += processes) runner.Run(seed);
-  int status = runner.Finish();
-  for (const pid_t child : children) {
+  if (self != 0) {
+    runner.WriteCounts(children.back().second);
+    _exit(std::fflush(nullptr) == 0 ? 0 : 1);
+  }
+  bool is_ok = true;
+  for (const auto& [child, counts] : children) {
     int ended = 0;
     waitpid(child, &ended, 0);
-    if (!WIFEXITED(ended) || WEXITSTATUS(ended) != 0) status = 1;
+    is_ok = is_ok && WIFEXITED(ended) && WEXITSTATUS(ended) == 0;
+    runner.AddCounts(counts);
+    std::fclose(counts);
   }
-  if (self == 0) return status;
-  std::fflush(stdout);
-  _exit(status);
+  const std::uint64_t end = options.minutes > 0 ? seed : options.last + 1;
+  return runner.Finish(end >= options.first + kSeedsForCoverage) && is_ok ? 0 : 1;
 }
 
 }  // namespace

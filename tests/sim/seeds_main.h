@@ -5,8 +5,9 @@
 // [--minutes N] [--print]
 //
 // Without arguments: the kept seeds, then CI's share, and two seeds twice to see that they are
-// repeated to the last byte. --minutes goes on from the first seed for so long. Ends with a line of
-// sums; a seed that fails prints what was violated and the line that shows it again.
+// repeated to the last byte. --minutes goes on from the first seed for so long. A seed that fails
+// prints what was violated and the line that shows it again. The run ends with the counts of faults
+// and operations; with 100 seeds or more, it fails if a claimed kind never occurred.
 //
 // Layer: tests/sim.
 #pragma once
@@ -18,12 +19,14 @@
 #include <vector>
 
 #include "base/digest.h"
+#include "testing/coverage.h"
 
 namespace almanac::testing::sim {
 
 struct SeedOutcome {
   std::vector<std::string> violations;
   Digest trace;
+  Coverage coverage;
 };
 
 struct SeedsProgram {
@@ -36,8 +39,8 @@ struct SeedsProgram {
   /// That share CI's seeds among them.
   unsigned processes = 1;
   std::function<SeedOutcome(std::uint64_t seed, bool is_printing)> run;
-  /// Of all that ran.
-  std::function<std::string()> sums;
+  /// The kinds of faults and operations that the seeds must reach together.
+  std::vector<std::string> claims;
 };
 
 /// The exit status.

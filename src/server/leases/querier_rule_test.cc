@@ -8,6 +8,7 @@
 #include <random>
 #include <vector>
 
+#include "testing/coverage.h"
 #include "testing/kits/querier_world.h"
 
 namespace almanac::server {
@@ -386,6 +387,7 @@ TEST(QuerierRule, AFirstRunThatResamplesWaitsForANodeThatLacksPoints) {
 }
 
 TEST(QuerierRule, NoOrderOfFaultsOverwritesAResultAndRestartsAlwaysHelp) {
+  testing::Coverage coverage;
   for (unsigned seed = 0; seed < 100; ++seed) {
     std::mt19937 random(seed);
     QuerierWorld world({kNodeA, kNodeB, kNodeC}, {milliseconds(50 * seed)});
@@ -393,14 +395,25 @@ TEST(QuerierRule, NoOrderOfFaultsOverwritesAResultAndRestartsAlwaysHelp) {
       const NodeId id = random() % 2 == 0 ? world.holder() : NodeId(1 + random() % 3);
       QuerierNode& node = world.facts.nodes[id];
       const auto dice = random() % 8;
+      const bool was_down = node.state == QuerierState::kDown;
+      if (dice < 2) ++coverage[dice == 0 ? "change of leader" : "dropped shard"];
+      if (!was_down && (dice == 2 || dice == 3)) ++coverage[dice == 2 ? "stop" : "freeze"];
       if (dice == 0) world.ChangeLeader();
       if (dice == 1) world.DropPoints();
       if (dice == 2) world.Stop(id);
       if (dice == 3) world.Freeze(id);
-      if (dice > 3 && node.state == QuerierState::kDown) world.Return(id);
+      if (dice > 3 && was_down) {
+        world.Return(id);
+        ++coverage["return"];
+      }
       if (dice > 5) node.is_in_maintenance = !node.is_in_maintenance;
       world.Run(milliseconds(50 * (1 + random() % (random() % 4 == 0 ? 1600 : 60))));
+      if (dice > 5 && node.is_in_maintenance) ++coverage["maintenance"];
+      if (!world.unsafe().nodes.empty()) ++coverage["step with an unsafe node"];
     }
+    coverage["passed lease"] += static_cast<std::uint64_t>(world.passes);
+    coverage["gap"] += world.gaps.size();
+    coverage["recomputation"] += world.recomputations.size();
     for (const NodeId id : {kNodeA, kNodeB, kNodeC}) {
       world.Stop(id);
       world.Return(id);
@@ -411,6 +424,11 @@ TEST(QuerierRule, NoOrderOfFaultsOverwritesAResultAndRestartsAlwaysHelp) {
     ASSERT_EQ(world.CountBad(), bad) << "seed " << seed;
     ASSERT_EQ(world.overwritten, 0) << "seed " << seed;
   }
+  EXPECT_EQ(
+      testing::ReportUnreached(
+          coverage, {"change of leader", "dropped shard", "stop", "freeze", "return", "maintenance",
+                     "step with an unsafe node", "passed lease", "gap", "recomputation"}),
+      "");
 }
 
 }  // namespace

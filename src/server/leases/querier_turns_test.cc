@@ -7,6 +7,7 @@
 #include <random>
 #include <vector>
 
+#include "testing/coverage.h"
 #include "testing/kits/downsampling_world.h"
 
 namespace almanac::server {
@@ -138,6 +139,7 @@ DownsamplingWorld::Settings DrawSettings(std::mt19937_64& random) {
 }
 
 TEST(QuerierTurns, WithoutFaultsEveryIntervalIsComputedAtAnyPace) {
+  testing::Coverage coverage;
   for (unsigned seed = 0; seed < kTurnSeeds; ++seed) {
     std::mt19937_64 random(seed);
     const DownsamplingWorld::Settings settings = DrawSettings(random);
@@ -146,16 +148,21 @@ TEST(QuerierTurns, WithoutFaultsEveryIntervalIsComputedAtAnyPace) {
     for (int count = 0; count < 10; ++count) {
       world.run_time = DrawBelow(random, settings.run_interval / 10);
       world.Run(step + DrawBelow(random, step));
-      if (count > 0 && random() % 2 == 0) world.ChangeLeader();
+      if (count > 0 && random() % 2 == 0) {
+        world.ChangeLeader();
+        ++coverage["change of leader"];
+      }
       ASSERT_FALSE(world.rule.FindUnsafe(world.Situation()).stopped_since) << "seed " << seed;
     }
     world.run_time = settings.run_interval / 10;
     ASSERT_EQ(world.CountMissing(), 0) << "seed " << seed;
+    for (const auto& [kind, count] : world.coverage) coverage[kind] += count;
   }
+  EXPECT_EQ(testing::ReportUnreached(coverage, {"run", "expired shard", "change of leader"}), "");
 }
 
 TEST(QuerierTurns, ANodeThatHasMissedARunOverwritesNoResultAtAnyPace) {
-  unsigned seeds_with_unsafe_nodes = 0;
+  testing::Coverage coverage;
   for (unsigned seed = 0; seed < kTurnSeeds; ++seed) {
     std::mt19937_64 random(seed);
     const DownsamplingWorld::Settings settings = DrawSettings(random);
@@ -176,11 +183,20 @@ TEST(QuerierTurns, ANodeThatHasMissedARunOverwritesNoResultAtAnyPace) {
       if (dice == 6) seen.state = QuerierState::kReturning;
       world.Run(DrawBelow(random, step));
       if (dice == 6) seen.state = QuerierState::kSound;
+      coverage["change of leader"] += dice == 0 ? 1U : 0U;
+      coverage["maintenance"] += dice == 5 && seen.is_in_maintenance ? 1U : 0U;
+      coverage["catch-up"] += dice == 6 ? 1U : 0U;
     }
     ASSERT_EQ(world.overwritten, 0) << "seed " << seed;
-    seeds_with_unsafe_nodes += world.unsafe().empty() ? 0U : 1U;
+    coverage["seed with an unsafe node"] += world.unsafe().empty() ? 0U : 1U;
+    for (const auto& [kind, count] : world.coverage) coverage[kind] += count;
   }
-  EXPECT_GT(seeds_with_unsafe_nodes, kTurnSeeds / 10) << "the faults must matter";
+  EXPECT_EQ(
+      testing::ReportUnreached(coverage, {"run", "expired shard", "dropped shard", "restart",
+                                          "freeze", "change of leader", "maintenance", "catch-up",
+                                          "refusal after a drop", "refusal after an expiry"}),
+      "");
+  EXPECT_GT(coverage["seed with an unsafe node"], kTurnSeeds / 10) << "the faults must matter";
 }
 
 }  // namespace

@@ -20,6 +20,7 @@
 #include "model/apply/apply.h"
 #include "model/lookups.h"
 #include "server/leases/querier_rule.h"
+#include "testing/coverage.h"
 
 namespace almanac::server {
 
@@ -105,6 +106,7 @@ class DownsamplingWorld {
   QuerierFacts facts;
   QuerierRule rule{Instant() + kStart};
   Duration run_time{};
+  testing::Coverage coverage;
   int events = 0;  ///< Of gaps and recomputations.
   /// Right results that a node has overwritten, although it was without a current grant when a
   /// shard that it would reread was dropped, or when one expired and the node has also missed a
@@ -176,6 +178,7 @@ class DownsamplingWorld {
   void TakeGroup(Duration start, bool is_expiry) {
     const auto group = groups_.extract(start);
     if (!group) return;
+    ++coverage[is_expiry ? "expired shard" : "dropped shard"];
     if (is_expiry) {
       Commit(model::DeleteShardGroup{"db", "raw", ShardGroupId(group.mapped().value())});
     } else {
@@ -201,6 +204,8 @@ class DownsamplingWorld {
           .next_request = node->next_request, .last_run = node->last_run, .runs = node->runs + 1};
       return;
     }
+    if (node->has_met_drop) ++coverage["refusal after a drop"];
+    if (node->has_met_expiry && node->has_missed_a_run) ++coverage["refusal after an expiry"];
     // The leader may use one turn to learn how often the node asks.
     const model::QueryRunner* record = lease().FindRunner(id);
     if (++node->refusals > 1 || record == nullptr || record->period != 0) {
@@ -209,6 +214,7 @@ class DownsamplingWorld {
   }
   void Return(NodeId id, Node* node) {
     QuerierNode& seen = facts.nodes[id];
+    ++coverage[node->has_crashed ? "restart" : "freeze"];
     if (std::exchange(node->has_crashed, false)) seen.presence.start = {instant(), now_.count()};
     seen.state = QuerierState::kSound;
     seen.presence.returned_at = instant();
@@ -245,6 +251,7 @@ class DownsamplingWorld {
     first_run_ = first_run_.value_or(now_);
     const Duration due = node->last_run.value_or(now_ - every()) + every();
     if (now_ < due) return;
+    ++coverage["run"];
     node->last_run = Floor(now_, every());
     node->next_request += run_time;
     const bool was_barred = node->has_met_drop || (node->has_met_expiry && node->has_missed_a_run);

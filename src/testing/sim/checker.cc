@@ -103,7 +103,6 @@ void GroupChecker::OnConfiguration(RaftId member, LogIndex index,
 
 void GroupChecker::OnAcknowledged(RaftId member, std::uint64_t life, consensus::Ordered at,
                                   std::string_view payload) {
-  ++acknowledged_count_;
   OnLeaderHeard(member, life, at.term);
   const Known known{at.term, DigestOfEntry(EntryType::kNormal, payload)};
   if (!acknowledged_.try_emplace(at.index, known).second) {

@@ -55,7 +55,6 @@ class GroupChecker {
   /// At the end: every acknowledged entry is among the committed ones.
   void CheckNothingLost();
 
-  [[nodiscard]] std::uint64_t acknowledged() const { return acknowledged_count_; }
   [[nodiscard]] std::uint64_t elections() const { return leaders_.size(); }
   [[nodiscard]] std::uint64_t configurations() const { return configurations_.size(); }
 
@@ -81,7 +80,6 @@ class GroupChecker {
   std::map<LogIndex, consensus::Configuration> configurations_;
   std::map<LogIndex, Known> acknowledged_;
   LogIndex acknowledged_max_;
-  std::uint64_t acknowledged_count_ = 0;
 };
 
 }  // namespace almanac::testing::sim

@@ -29,7 +29,6 @@ Scheduler::ThreadId FiberScheduler::Start(std::function<void()> body) {
 void FiberScheduler::Run(ThreadId id, SimThread& state) {
   CHECK(running_ == 0, "a fiber runs inside another one");
   running_ = id;
-  ++switches_;
   state.fiber->Resume();
   running_ = 0;
   if (!state.fiber->is_over()) return;

@@ -35,7 +35,6 @@ class FiberScheduler final : public Scheduler {
 
   /// Started and not over yet.
   [[nodiscard]] std::size_t alive() const { return threads_.size(); }
-  [[nodiscard]] std::uint64_t switches() const { return switches_; }
 
  private:
   struct SimThread {
@@ -53,7 +52,6 @@ class FiberScheduler final : public Scheduler {
   std::unordered_map<const void*, std::vector<ThreadId>> waiting_;
   ThreadId next_ = 1;
   ThreadId running_ = 0;
-  std::uint64_t switches_ = 0;
   ScopedScheduler in_force_;
 };
 

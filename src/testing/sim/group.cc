@@ -97,7 +97,6 @@ void SimGroup::Start(RaftId id) {
 
 void SimGroup::Crash(RaftId id) {
   if (IsRetired(id) || !member(id).is_up()) return;
-  ++crashes_;
   member(id).Crash();
   // What it was asked died with it.
   std::erase_if(open_, [id](const auto& request) { return request.second.at == id; });

@@ -95,7 +95,6 @@ class SimGroup final : private MemberLinks {
   [[nodiscard]] const Tally& reads() const { return reads_; }
   [[nodiscard]] const Tally& changes() const { return changes_; }
   [[nodiscard]] std::uint64_t snapshots_received() const { return snapshots_received_; }
-  [[nodiscard]] std::uint64_t crashes() const { return crashes_; }
   /// For the next members, and the next lives of these.
   [[nodiscard]] MemberOptions& options() { return options_; }
 
@@ -138,7 +137,6 @@ class SimGroup final : private MemberLinks {
   Tally changes_{.kind = "changes", .failed = {}};
   Tally transfers_{.kind = "transfers", .failed = {}};
   std::uint64_t snapshots_received_ = 0;
-  std::uint64_t crashes_ = 0;
 };
 
 }  // namespace almanac::testing::sim

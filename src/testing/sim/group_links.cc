@@ -52,7 +52,11 @@ void SimGroup::SendFrame(RaftId from, RaftId to, std::string_view message) {
 void SimGroup::ReportGone(RaftId at, RaftId peer, Duration delay) {
   if (at == peer) return;
   world_.queue().After(delay, [this, at, peer, life = member(at).life()] {
-    WithLife(at, life, [peer](SimMember& witness) { witness.core().OnPeerGone(peer); });
+    WithLife(at, life, [this, peer](SimMember& witness) {
+      const bool lives = members_.contains(peer) && member(peer).is_up();
+      ++world_.coverage()[lives ? "closed port of a living peer" : "closed port of a dead peer"];
+      witness.core().OnPeerGone(peer);
+    });
   });
 }
 

@@ -138,7 +138,6 @@ void SimHttp::Break(const FlightPtr& flight, const std::string& cause) {
 }
 
 void SimHttp::Launch(const FlightPtr& flight) {
-  ++requests_;
   const std::string bytes = Key(flight->request);
   world_.network().Send(
       {flight->from, MachineOf(flight->address), bytes, true}, [this, flight] { Arrive(flight); },

@@ -63,7 +63,6 @@ class SimHttp {
   /// The process at `address` is gone. What waits there is told so, or is not, as connections die.
   void Close(const std::string& address);
   [[nodiscard]] std::vector<Waiting> WaitingAt(const std::string& address) const;
-  [[nodiscard]] std::uint64_t requests() const { return requests_; }
 
  private:
   friend class SimSender;
@@ -98,7 +97,6 @@ class SimHttp {
   std::map<std::string, Endpoint> machines_;
   std::map<std::string, std::shared_ptr<Listener>> listeners_;
   std::map<std::string, std::map<std::uint64_t, std::weak_ptr<Flight>>> at_;  ///< By address.
-  std::uint64_t requests_ = 0;
   std::uint64_t arrivals_ = 0;
 };
 

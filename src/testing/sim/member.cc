@@ -74,7 +74,7 @@ class SimMember::Life {
  public:
   explicit Life(SimMember& member)
       : member_(member),
-        log_(member.disk_, member.world_.queue(), member.world_.random(), member),
+        log_(member.disk_, member.world_, member),
         snapshots_(member.disk_),
         transport_(member.links_, member.id_),
         background_(member.world_, member.is_busy_),

@@ -9,23 +9,25 @@
 namespace almanac::testing::sim {
 
 void SimNetwork::Send(const Packet& packet, const Task& deliver, const Task& lost) {
-  ++packets_;
+  const std::uint64_t number = ++packets_;
   trace_.Add("send", {packet.from, packet.to}, packet.bytes);
-  const bool is_dropped =
-      IsCut(packet.from, packet.to) || random_.Chance(faults_.loss) || (drop_ && drop_(packet));
-  if (is_dropped) {
+  const bool is_cut = IsCut(packet.from, packet.to);
+  if (is_cut || random_.Chance(faults_.loss) || (drop_ && drop_(packet))) {
+    const char* cut = IsCut(packet.to, packet.from) ? "partition" : "one-way partition";
+    ++coverage_[is_cut ? cut : "lost packet"];
     queue_.After(faults_.delay_max, lost);
     return;
   }
   const int copies = random_.Chance(faults_.duplication) ? 2 : 1;
   for (int i = 0; i < copies; ++i) {
-    queue_.After(Delay(), [this, from = packet.from, to = packet.to, deliver, lost] {
+    queue_.After(Delay(), [this, from = packet.from, to = packet.to, deliver, lost, number] {
       // A cut takes what is on its way as well.
-      if (IsCut(from, to)) {
-        lost();
-      } else {
-        deliver();
-      }
+      if (IsCut(from, to)) return lost();
+      std::uint64_t& newest = newest_delivered_[{from, to}];
+      if (number <= newest)
+        ++coverage_[number == newest ? "duplicated packet" : "reordered packet"];
+      newest = std::max(newest, number);
+      deliver();
     });
   }
 }

@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/os/thread.h"
 #include "base/random.h"
+#include "testing/coverage.h"
 #include "testing/sim/event_queue.h"
 #include "testing/sim/trace.h"
 
@@ -45,8 +46,8 @@ class SimNetwork {
  public:
   using DropPredicate = std::function<bool(const Packet&)>;
 
-  SimNetwork(EventQueue& queue, Random& random, Trace& trace)
-      : queue_(queue), random_(random), trace_(trace) {}
+  SimNetwork(EventQueue& queue, Random& random, Trace& trace, Coverage& coverage)
+      : queue_(queue), random_(random), trace_(trace), coverage_(coverage) {}
 
   /// `deliver` runs at the other end, twice if the packet is duplicated; `lost` runs later if a
   /// copy never arrives.
@@ -61,7 +62,6 @@ class SimNetwork {
   void Heal(Endpoint a, Endpoint b);
   void HealAll() { cuts_.clear(); }
   [[nodiscard]] bool IsCut(Endpoint from, Endpoint to) const { return cuts_.contains({from, to}); }
-  [[nodiscard]] std::uint64_t packets() const { return packets_; }
 
  private:
   [[nodiscard]] Duration Delay();
@@ -69,10 +69,12 @@ class SimNetwork {
   EventQueue& queue_;
   Random& random_;
   Trace& trace_;
+  Coverage& coverage_;
   NetworkFaults faults_;
   DropPredicate drop_;
   std::set<std::pair<Endpoint, Endpoint>> cuts_;
   std::uint64_t packets_ = 0;
+  std::map<std::pair<Endpoint, Endpoint>, std::uint64_t> newest_delivered_;
 };
 
 }  // namespace almanac::testing::sim

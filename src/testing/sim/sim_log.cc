@@ -43,10 +43,9 @@ consensus::raft::RecoveredLog SimDisk::Recover() const {
   return recovered;
 }
 
-SimLog::SimLog(SimDisk& disk, EventQueue& queue, Random& random, LogObserver& observer)
+SimLog::SimLog(SimDisk& disk, SimWorld& world, LogObserver& observer)
     : disk_(disk),
-      queue_(queue),
-      random_(random),
+      world_(world),
       observer_(observer),
       entries_(disk.entries),
       start_(std::max(disk.log_start, disk.newest_snapshot())),
@@ -85,8 +84,8 @@ void SimLog::CheckCommitted(const HardState& hard_state) {
 
 void SimLog::Write(const LogWrite& write, std::function<void(Status)> done) {
   if (disk_.faults.is_full) {
-    done(Fail(ErrorCode::kExhausted, "no space left on the simulated device"));
-    return;
+    ++world_.coverage()["full disk"];
+    return done(Fail(ErrorCode::kExhausted, "no space left on the simulated device"));
   }
   Operation operation;
   for (const EntryView& view : write.entries) {
@@ -131,14 +130,15 @@ void SimLog::Start(Operation operation) {
   const auto width =
       static_cast<std::uint64_t>((disk_.faults.write_max - disk_.faults.write_min).count()) + 1;
   const Duration delay =
-      disk_.faults.write_min + Duration(static_cast<std::int64_t>(random_.Below(width)));
-  queue_.After(delay, [this, upto, alive = std::weak_ptr<bool>(alive_)] {
+      disk_.faults.write_min + Duration(static_cast<std::int64_t>(world_.random().Below(width)));
+  world_.queue().After(delay, [this, upto, alive = std::weak_ptr<bool>(alive_)] {
     if (!alive.expired()) FinishFirst(upto);
   });
 }
 
 void SimLog::FinishFirst(std::uint64_t count) {
   if (disk_.faults.is_stuck) {
+    ++world_.coverage()["hung write"];
     has_hung_ = true;
     return;
   }
@@ -156,10 +156,10 @@ void SimLog::FinishFirst(std::uint64_t count) {
 void SimLog::Unstick() {
   disk_.faults.is_stuck = false;
   if (!std::exchange(has_hung_, false)) return;
-  queue_.After(Duration(0),
-               [this, upto = finished_ + unsynced_.size(), alive = std::weak_ptr<bool>(alive_)] {
-                 if (!alive.expired()) FinishFirst(upto);
-               });
+  world_.queue().After(Duration(0), [this, upto = finished_ + unsynced_.size(),
+                                     alive = std::weak_ptr<bool>(alive_)] {
+    if (!alive.expired()) FinishFirst(upto);
+  });
 }
 
 void SimLog::MakeDurable(const Operation& operation) {
@@ -190,18 +190,21 @@ void SimLog::Compact(LogIndex index) {
 void SimLog::Crash() {
   alive_.reset();
   if (!disk_.faults.keeps_unsynced_at_crash) return;
-  for (std::uint64_t kept = random_.Below(unsynced_.size() + 1); kept > 0; --kept) {
+  for (std::uint64_t kept = world_.random().Below(unsynced_.size() + 1); kept > 0; --kept) {
     MakeDurable(unsynced_.front());
     unsynced_.pop_front();
   }
-  if (!unsynced_.empty() && random_.Chance(0.5)) TearNext(unsynced_.front());
+  if (unsynced_.empty()) return;
+  ++world_.coverage()["lost write"];
+  if (world_.random().Chance(0.5)) TearNext(unsynced_.front());
 }
 
 // Entries are written before the hard state, one after the other; a reset is atomic.
 void SimLog::TearNext(Operation operation) {
   if (operation.reset) return;
   operation.hard_state.reset();
-  operation.entries.resize(random_.Below(operation.entries.size() + 1));
+  operation.entries.resize(world_.random().Below(operation.entries.size() + 1));
+  if (!operation.entries.empty()) ++world_.coverage()["torn write"];
   MakeDurable(operation);
 }
 

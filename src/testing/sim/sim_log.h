@@ -14,10 +14,9 @@
 #include <string>
 #include <vector>
 
-#include "base/random.h"
 #include "consensus/raft/log_storage.h"
 #include "testing/sim/disk.h"
-#include "testing/sim/event_queue.h"
+#include "testing/sim/world.h"
 
 namespace almanac::testing::sim {
 
@@ -33,7 +32,7 @@ class LogObserver {
 /// One life of a log. Thread-compatible.
 class SimLog final : public consensus::raft::LogStorage {
  public:
-  SimLog(SimDisk& disk, EventQueue& queue, Random& random, LogObserver& observer);
+  SimLog(SimDisk& disk, SimWorld& world, LogObserver& observer);
 
   void Write(const consensus::raft::LogWrite& write, std::function<void(Status)> done) override;
   void Compact(LogIndex index) override;
@@ -62,8 +61,7 @@ class SimLog final : public consensus::raft::LogStorage {
   void Place(const consensus::raft::StoredEntry& entry);
 
   SimDisk& disk_;
-  EventQueue& queue_;
-  Random& random_;
+  SimWorld& world_;
   LogObserver& observer_;
   /// As the writer sees it: durable and not.
   std::map<LogIndex, consensus::raft::StoredEntry> entries_;

@@ -13,7 +13,6 @@ namespace almanac::testing::sim {
 
 void Trace::Add(std::string_view kind, std::initializer_list<std::uint64_t> who,
                 std::string_view bytes) {
-  ++events_;
   builder_.Add(static_cast<std::uint64_t>(queue_.elapsed().count())).Add(kind);
   for (const std::uint64_t id : who) builder_.Add(id);
   if (!bytes.empty()) builder_.Add(bytes);

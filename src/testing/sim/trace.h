@@ -25,14 +25,12 @@ class Trace {
   void Add(std::string_view kind, std::initializer_list<std::uint64_t> who,
            std::string_view bytes = {});
   [[nodiscard]] Digest digest() const { return builder_.Finish(); }
-  [[nodiscard]] std::uint64_t events() const { return events_; }
   /// Prints a line for every event: milliseconds, kind, who, size and digest of the bytes.
   void Print(bool on) { is_printing_ = on; }
 
  private:
   const EventQueue& queue_;
   DigestBuilder builder_;
-  std::uint64_t events_ = 0;
   bool is_printing_ = false;
 };
 

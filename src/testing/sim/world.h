@@ -31,7 +31,7 @@ class SimWorld {
       : seed_(seed),
         random_(seed),
         trace_(queue_),
-        network_(queue_, random_, trace_),
+        network_(queue_, random_, trace_, coverage_),
         clock_(queue_) {}
   SimWorld(const SimWorld&) = delete;
   SimWorld& operator=(const SimWorld&) = delete;
@@ -40,6 +40,7 @@ class SimWorld {
   [[nodiscard]] EventQueue& queue() { return queue_; }
   [[nodiscard]] Random& random() { return random_; }
   [[nodiscard]] Trace& trace() { return trace_; }
+  [[nodiscard]] Coverage& coverage() { return coverage_; }
   [[nodiscard]] SimNetwork& network() { return network_; }
   [[nodiscard]] const Clock& clock() const { return clock_; }
 
@@ -53,6 +54,7 @@ class SimWorld {
   EventQueue queue_;
   SeededRandom random_;
   Trace trace_;
+  Coverage coverage_;
   SimNetwork network_;
   SimClock clock_;
   std::vector<std::string> violations_;

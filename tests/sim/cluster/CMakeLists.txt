@@ -9,6 +9,7 @@ almanac_library(sim_cluster
   DEPS almanac_daemon almanac almanac_sim_http almanac_testing GTest::gtest)
 almanac_test(cluster_seeds_test TIER all PRESETS release SOURCES cluster_seeds_test.cc ../seeds_main.cc
   DEPS almanac_sim_cluster LABELS sim TIMEOUT 1800 OPTIMIZED)
+almanac_require_coverage(cluster_seeds_test)
 almanac_sample(cluster_seeds_test TIER slow ARGS --first 100)
 almanac_sample(cluster_seeds_test TIER ci ARGS --seeds 101..400)
 math(EXPR first_seed "200 * ${ALMANAC_SAMPLE_TENTH} + 1")

@@ -25,25 +25,38 @@ constexpr std::uint64_t kLast = 2000;
 #endif
 
 int Main(const std::vector<std::string_view>& arguments) {
-  ClusterCounts counts;
-  const auto run = [&counts](std::uint64_t seed, bool is_printing) {
+  const auto run = [](std::uint64_t seed, bool is_printing) {
     ClusterResult result = ClusterWorkload(seed, is_printing).Run();
-    if (result.violations.empty() && result.counts.operations < kOperationsMin) {
-      result.violations.push_back("only " + std::to_string(result.counts.operations) +
+    if (result.violations.empty() && result.operations < kOperationsMin) {
+      result.violations.push_back("only " + std::to_string(result.operations) +
                                   " operations: the seed tests too little");
     }
-    if (result.violations.empty() && result.counts.deltas == 0) {
+    if (result.violations.empty() && result.coverage["delta"] == 0) {
       result.violations.emplace_back("no client has received a delta");
     }
-    counts += result.counts;
-    return SeedOutcome{std::move(result.violations), result.trace};
+    return SeedOutcome{std::move(result.violations), result.trace, std::move(result.coverage)};
   };
+  const std::vector<std::string> claims = {
+      // The network and the clocks.
+      "lost packet", "duplicated packet", "reordered packet", "partition", "one-way partition",
+      "closed port of a dead peer", "closed port of a living peer", "leader with a wrong clock",
+      // Processes and disks.
+      "crash of a leader", "crash of another server", "power cut of all servers", "stop",
+      "lost write", "torn write", "full disk", "slow write", "hung write", "received snapshot",
+      // The operator.
+      "removal", "forced removal", "removal of a lost server", "join", "join in a member's absence",
+      "re-admission", "moved Raft address", "exchanged addresses", "recovery",
+      "interrupted recovery",
+      // Clients.
+      "create", "drop", "update", "query", "command without an id", "denied command",
+      "unknown outcome", "repeated command", "consistent read", "watch", "delta", "lease",
+      "change of a lease's holder", "announcement", "announcement read back"};
   return SeedsMain({.name = "cluster_seeds_test",
                     .regressions_path = ALMANAC_SIM_REGRESSIONS,
                     .last = kLast,
                     .processes = 2,
                     .run = run,
-                    .sums = [&counts] { return counts.ToString(); }},
+                    .claims = claims},
                    arguments);
 }
 

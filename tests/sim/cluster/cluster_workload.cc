@@ -31,41 +31,6 @@ constexpr Duration kSafetyPhaseMax = minutes(8);
 
 }  // namespace
 
-ClusterCounts& ClusterCounts::operator+=(const ClusterCounts& other) {
-  operations += other.operations;
-  acknowledged += other.acknowledged;
-  entries += other.entries;
-  repeats += other.repeats;
-  grants += other.grants;
-  deltas += other.deltas;
-  delta_fallbacks += other.delta_fallbacks;
-  removals += other.removals;
-  joins += other.joins;
-  readmissions += other.readmissions;
-  recoveries += other.recoveries;
-  exchanges += other.exchanges;
-  crashes += other.crashes;
-  cuts += other.cuts;
-  disk_faults += other.disk_faults;
-  requests += other.requests;
-  packets += other.packets;
-  switches += other.switches;
-  return *this;
-}
-
-std::string ClusterCounts::ToString() const {
-  const auto of = [](const char* what, std::uint64_t count) {
-    return std::string(what) + " " + std::to_string(count);
-  };
-  return of("operations", operations) + of(", acknowledged", acknowledged) +
-         of(", entries", entries) + of(", commands repeated", repeats) + of(", leases", grants) +
-         of(", deltas", deltas) + of(", full snapshots in their place", delta_fallbacks) +
-         of(", removals", removals) + of(", joins", joins) + of(", re-admissions", readmissions) +
-         of(", recoveries", recoveries) + of(", exchanges of addresses", exchanges) +
-         of(", crashes", crashes) + of(", cuts", cuts) + of(", disk faults", disk_faults) +
-         of(", requests", requests) + of(", packets", packets) + of(", thread switches", switches);
-}
-
 ClusterWorkload::ClusterWorkload(std::uint64_t seed, bool is_printing)
     : world_(seed),
       random_(world_.random()),
@@ -181,28 +146,11 @@ ClusterResult ClusterWorkload::Run() {
     StartClients();
     SafetyPhase();
     LivenessPhase();
+    if (operator_ != nullptr) operator_->CountMoves();
   }
   End();
-  counts_.operations = operations();
-  for (const auto& client : clients_) {
-    counts_.grants += client->grants();
-    counts_.deltas += client->freshness().deltas;
-    counts_.delta_fallbacks += client->freshness().delta_fallbacks;
-  }
-  if (operator_ != nullptr) {
-    counts_.removals = operator_->removals();
-    counts_.joins = operator_->joins();
-    counts_.readmissions = operator_->readmissions();
-    counts_.recoveries = operator_->recoveries();
-    counts_.exchanges = operator_->exchanges();
-  }
-  counts_.acknowledged = cluster_.history.acknowledged();
-  counts_.entries = cluster_.history.entries();
-  counts_.repeats = cluster_.history.repeats();
-  counts_.requests = cluster_.http.requests();
-  counts_.packets = world_.network().packets();
-  counts_.switches = threads_.switches();
-  return {world_.violations(), world_.trace().digest(), counts_};
+  for (const auto& client : clients_) world_.coverage()["delta"] += client->freshness().deltas;
+  return {world_.violations(), world_.trace().digest(), operations(), world_.coverage()};
 }
 
 void ClusterWorkload::SafetyPhase() {
@@ -253,20 +201,22 @@ void ClusterWorkload::CrashStep() {
   if (random_.Chance(0.012 * fault_rate_)) {
     SimServer& server = Any();
     if (random_.Chance(0.2)) {
+      if (server.is_up()) ++world_.coverage()["stop"];
       server.Stop();
     } else {
+      const char* kind = server.IsLeader() ? "crash of a leader" : "crash of another server";
+      if (server.is_up()) ++world_.coverage()[kind];
       server.Crash(kLosses[random_.Below(kLosses.size())]);
       if (random_.Chance(0.5)) ClosePort(server);
     }
-    ++counts_.crashes;
     Restart(server, Millis(10, 1500));
     Restart(server, Millis(4000, 100));  // A stop takes its time.
   }
   if (random_.Chance(0.0015 * fault_rate_)) {
-    // The lights go out.
+    if (std::ranges::count_if(servers_, &SimServer::is_up) > 1)
+      ++world_.coverage()["power cut of all servers"];
     for (const auto& server : servers_) {
       server->Crash(Loss::kTorn);
-      ++counts_.crashes;
       Restart(*server, Millis(10, 500));
     }
   }
@@ -274,7 +224,6 @@ void ClusterWorkload::CrashStep() {
 
 void ClusterWorkload::CutStep() {
   if (!random_.Chance(0.01 * fault_rate_)) return;
-  ++counts_.cuts;
   SimServer& one = Any();
   SimServer& other = Any();
   SimNetwork& network = world_.network();
@@ -299,7 +248,6 @@ void ClusterWorkload::CutStep() {
 
 void ClusterWorkload::DiskStep() {
   if (!random_.Chance(0.008 * fault_rate_)) return;
-  ++counts_.disk_faults;
   SimServer& server = Any();
   if (random_.Chance(0.5)) {
     server.disk().SetFull(true);

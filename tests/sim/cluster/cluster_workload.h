@@ -23,35 +23,11 @@
 
 namespace almanac::testing::sim {
 
-/// What one seed did; summed up over seeds.
-struct ClusterCounts {
-  std::uint64_t operations = 0;
-  std::uint64_t acknowledged = 0;
-  std::uint64_t entries = 0;
-  std::uint64_t repeats = 0;
-  std::uint64_t grants = 0;
-  std::uint64_t deltas = 0;
-  std::uint64_t delta_fallbacks = 0;
-  std::uint64_t removals = 0;
-  std::uint64_t joins = 0;
-  std::uint64_t readmissions = 0;
-  std::uint64_t recoveries = 0;
-  std::uint64_t exchanges = 0;
-  std::uint64_t crashes = 0;
-  std::uint64_t cuts = 0;
-  std::uint64_t disk_faults = 0;
-  std::uint64_t requests = 0;
-  std::uint64_t packets = 0;
-  std::uint64_t switches = 0;
-
-  ClusterCounts& operator+=(const ClusterCounts& other);
-  [[nodiscard]] std::string ToString() const;
-};
-
 struct ClusterResult {
   std::vector<std::string> violations;
   Digest trace;
-  ClusterCounts counts;
+  std::uint64_t operations = 0;  ///< That clients began.
+  Coverage coverage;
 };
 
 /// The seed draws the configuration, too: how many servers and clients, their settings, the rates
@@ -108,7 +84,6 @@ class ClusterWorkload {
   bool is_formed_ = false;
   bool is_founder_done_ = false;
   bool is_healed_ = false;
-  ClusterCounts counts_;
 };
 
 }  // namespace almanac::testing::sim

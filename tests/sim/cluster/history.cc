@@ -130,7 +130,7 @@ void History::NoteEffect(std::string_view command, const std::optional<model::Co
     const auto [first, is_new] = executed_.try_emplace({id->client, id->sequence}, state_->index());
     if (!is_new) world_.Violation("a command was executed twice, again at " + At(state_->index()));
   }
-  if (id && !is_executed) ++repeats_;
+  if (id && !is_executed) ++world_.coverage()["repeated command"];
   if (!is_executed || !is_ok) return;
   const std::string key = KeyOf(command);
   if (key.empty()) return;
@@ -197,7 +197,7 @@ void History::OnState(std::string_view member, const model::GroupId& group, LogI
 }
 
 void History::OnAcknowledged(const std::string& key, MetaIndex seen) {
-  ++acknowledged_count_;
+  ++world_.coverage()[key.substr(0, key.find(' '))];
   const auto effect = effects_.find(key);
   if (effect == effects_.end()) {
     world_.Violation("acknowledged, but not there: " + key);
@@ -211,6 +211,7 @@ void History::OnAcknowledged(const std::string& key, MetaIndex seen) {
 }
 
 void History::OnDenied(const std::string& key) {
+  ++world_.coverage()["denied command"];
   denied_.insert(key);
   if (effects_.contains(key)) {
     world_.Violation("it was said not to have happened, and has: " + key);
@@ -240,6 +241,7 @@ void History::OnShown(std::string_view client, const model::Cluster& cluster) {
 
 void History::OnConsistentRead(std::string_view client, MetaIndex acknowledged_before,
                                MetaIndex read) {
+  ++world_.coverage()["consistent read"];
   if (read >= acknowledged_before) return;
   world_.Violation(std::string(client) + " read " + At(read) + " though " +
                    At(acknowledged_before) + " was acknowledged before");
@@ -247,7 +249,10 @@ void History::OnConsistentRead(std::string_view client, MetaIndex acknowledged_b
 
 void History::OnLeaseGranted(const std::string& name, NodeId owner, std::uint64_t token,
                              Instant until) {
+  ++world_.coverage()["lease"];
   Holder& holder = holders_[name];
+  if (holder.owner != NodeId() && holder.owner != owner && token > holder.token)
+    ++world_.coverage()["change of a lease's holder"];
   if (token == holder.token) {
     if (holder.owner != owner) {
       world_.Violation("lease " + name + ": one token, two holders");

@@ -74,9 +74,6 @@ class History {
   /// Nothing is half done: no removal is under way, and the metadata list who the members are.
   [[nodiscard]] bool IsSettled() const;
   [[nodiscard]] LogIndex last_index() const { return last_index_; }
-  [[nodiscard]] std::uint64_t acknowledged() const { return acknowledged_count_; }
-  [[nodiscard]] std::uint64_t entries() const { return entries_.size(); }
-  [[nodiscard]] std::uint64_t repeats() const { return repeats_; }
 
   /// The name of a command of the workload: what it is, and what makes it the only one of its kind.
   /// Empty for others.
@@ -121,8 +118,6 @@ class History {
   std::set<RaftId> former_members_;
   std::map<std::uint64_t, Instant> granted_at_;  ///< By token: when it was first applied anywhere.
   MetaIndex acknowledged_max_;
-  std::uint64_t acknowledged_count_ = 0;
-  std::uint64_t repeats_ = 0;
 };
 
 }  // namespace almanac::testing::sim

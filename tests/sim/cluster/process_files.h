@@ -12,19 +12,22 @@
 #include <vector>
 
 #include "base/os/file_system.h"
+#include "testing/coverage.h"
 
 namespace almanac::testing::sim {
 
 /// Files that are open die with the disk's reboot. Thread-compatible.
 class ProcessFiles final : public FileSystem {
  public:
-  explicit ProcessFiles(FileSystem& disk) : disk_(disk) {}
+  ProcessFiles(FileSystem& disk, Coverage& coverage) : disk_(disk), coverage_(coverage) {}
   void Kill() { is_dead_ = true; }
 
   [[nodiscard]] Result<std::unique_ptr<File>> Open(const std::string& path,
                                                    OpenMode mode) override {
     if (is_dead_) return Dead();
-    return disk_.Open(path, mode);
+    auto file = disk_.Open(path, mode);
+    if (!file && file.error().code == ErrorCode::kExhausted) ++coverage_["full disk"];
+    return file;
   }
   [[nodiscard]] Status Rename(const std::string& from, const std::string& to) override {
     if (is_dead_) return Dead();
@@ -65,6 +68,7 @@ class ProcessFiles final : public FileSystem {
   }
 
   FileSystem& disk_;
+  Coverage& coverage_;
   bool is_dead_ = false;
 };
 

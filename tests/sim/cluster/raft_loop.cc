@@ -243,6 +243,8 @@ void RaftLoop::BeforeBlocking() {
   const Instant now = world().queue().now();
   const auto most = static_cast<std::uint64_t>(disk.write_max.count());
   const auto takes = Duration(static_cast<std::int64_t>(world().random().Below(most + 1)));
+  if (disk.hangs_until > std::max(busy_until_, now)) ++world().coverage()["hung write"];
+  if (takes > Duration()) ++world().coverage()["slow write"];
   busy_until_ = std::max({busy_until_, now, disk.hangs_until}) + takes;
 }
 

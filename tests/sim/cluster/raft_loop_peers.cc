@@ -77,7 +77,11 @@ void RaftLoop::Unreachable(RaftId peer) {
 void RaftLoop::OnPortClosed(const std::string& address) {
   for (const auto& [id, known] : peers_) {
     if (known != address || id == identity_.self) continue;
-    Post([peer = id](RaftCore& core) { core.OnPeerGone(peer); });
+    const bool lives = owner_.world_.ports.Find(address) != nullptr;
+    Post([this, lives, peer = id](RaftCore& core) {
+      ++world().coverage()[lives ? "closed port of a living peer" : "closed port of a dead peer"];
+      core.OnPeerGone(peer);
+    });
   }
 }
 
@@ -153,6 +157,7 @@ void RaftLoop::OnSnapshot(const PeerFrame& frame, const SnapshotMeta& meta,
   };
   (void)background_->Run(keep, [this, frame, meta, sent](const Status& kept) {
     if (!kept) return sent->Tell(false);
+    ++world().coverage()["received snapshot"];
     const FrameVerdict verdict = core_->OnSnapshotReceived(frame.from, frame.message, meta);
     CheckVerdict(verdict, frame.from);
     world().queue().After(milliseconds(1 + world().random().Below(10)),

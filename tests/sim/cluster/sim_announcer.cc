@@ -71,7 +71,9 @@ void SimAnnouncer::Announce(const SimServer& server) {
   own.node_type = "data";
   own.version = std::to_string(version);
   const auto told = Ask(server, "POST", "/announce", server::FormatAnnounceRequest({own, {}}));
-  if (told && IsAlive(life, server)) newest_[life] = std::max(newest_[life], version);
+  if (!told || !IsAlive(life, server)) return;
+  ++cluster_.world.coverage()["announcement"];
+  newest_[life] = std::max(newest_[life], version);
 }
 
 void SimAnnouncer::Look(const SimServer& server) {
@@ -80,6 +82,7 @@ void SimAnnouncer::Look(const SimServer& server) {
   const auto answer = Ask(server, "GET", "/show-cluster", "");
   const auto version = answer ? FindVersion(*answer, tcp_address_) : std::nullopt;
   if (!version || !IsAlive(life, server)) return;
+  if (newest > 0) ++cluster_.world.coverage()["announcement read back"];
   if (*version + kUnderWayMillis < newest) {
     cluster_.world.Violation(server.name() + " has heard that " + tcp_address_ + " runs version " +
                              std::to_string(newest) + ", and goes back to " +

@@ -130,6 +130,7 @@ void SimClient::Judge(const std::string& key, const Expected<void>& result) {
   if (result) return cluster_.history.OnAcknowledged(key, seen);
   switch (result.error().code) {
     case ClientErrorCode::kUnknownOutcome:
+      ++cluster_.world.coverage()["unknown outcome"];
       return;
     case ClientErrorCode::kNotYetVisible:
       return cluster_.history.OnAcknowledged(key, MetaIndex(~std::uint64_t{0}));
@@ -180,8 +181,11 @@ void SimClient::Read() {
 }
 
 void SimClient::Watch() {
-  const auto next = client_->WaitForChange(client_->metadata(), seconds(1));
-  if (next) cluster_.history.OnShown(name_, *next->cluster());
+  const Metadata before = client_->metadata();
+  const auto next = client_->WaitForChange(before, seconds(1));
+  if (!next) return;
+  if (next->index() > before.index()) ++cluster_.world.coverage()["watch"];
+  cluster_.history.OnShown(name_, *next->cluster());
 }
 
 void SimClient::BecomeDataNode() {
@@ -198,7 +202,6 @@ void SimClient::LeaseStep() {
   const NodeId self(client_->node_id());
   const auto lease = client_->AcquireLease(name);
   if (!lease || !lease->granted || self == NodeId() || age_ != cluster_.history.age()) return;
-  ++grants_;
   cluster_.history.OnLeaseGranted(name, self, lease->fencing_token,
                                   asked + options_.lease_duration);
 }

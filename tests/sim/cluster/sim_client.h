@@ -50,7 +50,6 @@ class SimClient {
   [[nodiscard]] std::string tcp_address() const { return host() + ":8088"; }
   [[nodiscard]] MetaIndex index() const { return MetaIndex(client_->metadata().index()); }
   [[nodiscard]] std::uint64_t operations() const { return operations_; }
-  [[nodiscard]] std::uint64_t grants() const { return grants_; }
   [[nodiscard]] Freshness freshness() const { return client_->freshness(); }
 
  private:
@@ -78,7 +77,6 @@ class SimClient {
   std::uint64_t age_ = 0;  ///< Of the history, when the present step began.
   std::uint64_t next_ = 1;
   std::uint64_t operations_ = 0;
-  std::uint64_t grants_ = 0;
   bool is_finishing_ = false;
   bool is_finished_ = false;
   bool is_closing_ = false;

@@ -76,6 +76,16 @@ void SimOperator::KnowMembers() {
   client_->SetMetaServers(addresses);
 }
 
+void SimOperator::CountMoves() {
+  std::erase_if(moves_, [this](const auto& move) {
+    const auto& [id, kind] = move.second;
+    const bool is_recorded =
+        move.first->raft_id() == id && IsInPlace(cluster_.history, *move.first);
+    if (is_recorded) Count(kind);
+    return is_recorded;
+  });
+}
+
 void SimOperator::Main() {
   while (!is_finishing_ && !client_->Open(kPatience)) {
     SleepFor(cluster_.world.clock(), milliseconds(100));
@@ -102,6 +112,7 @@ void SimOperator::Main() {
 }
 
 void SimOperator::Step() {
+  CountMoves();
   KnowMembers();
   // Another loss before that would be one too many.
   if (lost_ != nullptr) return ComeToTermsWithLoss();
@@ -109,7 +120,7 @@ void SimOperator::Step() {
   const auto members = Select(true);
   const auto others = Select(false);
   // A cluster of one has nothing to recover from, and goes on as it was.
-  if (recoveries_ == 0 && random().Chance(0.02) && members.size() > 1) {
+  if (!has_recovered_ && random().Chance(0.02) && members.size() > 1) {
     SimServer& survivor = *members[random().Below(members.size())];
     if (HasState(survivor)) return Recover(survivor);
   }
@@ -134,7 +145,7 @@ void SimOperator::Remove(SimServer& server) {
   const bool is_forced = !server.is_up() || random().Chance(0.2);
   const RaftId id = server.raft_id();
   if (!client_->RemoveMetaNode(server.http_address(), is_forced, kPatience)) return;
-  ++removals_;
+  Count(is_forced ? "forced removal" : "removal");
   const auto& members = cluster_.history.newest()->private_state().members->members;
   if (is_forced || std::ranges::find(members, id, &model::Member::raft_id) == members.end()) return;
   cluster_.world.Violation("another member than " + server.name() + " was removed");
@@ -160,7 +171,7 @@ bool SimOperator::AwaitReadmission() {
     if (is_ending_ || clock.Now() >= until) return false;
     SleepFor(clock, milliseconds(50));
   }
-  ++readmissions_;
+  Count("re-admission");
   lost_ = nullptr;
   return true;
 }
@@ -174,7 +185,8 @@ void SimOperator::ComeToTermsWithLoss() {
 }
 
 void SimOperator::RemoveLost() {
-  if (client_->RemoveMetaNode(lost_->http_address(), true, kPatience)) ++removals_;
+  if (client_->RemoveMetaNode(lost_->http_address(), true, kPatience))
+    Count("removal of a lost server");
   if (!IsMember(cluster_.history, *lost_)) lost_ = nullptr;
 }
 
@@ -201,11 +213,12 @@ void SimOperator::Recover(SimServer& survivor) {
   lost_ = nullptr;
   const std::uint64_t age = cluster_.history.age();
   survivor.Recover();
-  ++recoveries_;
+  has_recovered_ = true;
   for (const auto& server : servers_) server->Start();
   while (cluster_.history.age() == age && !is_ending_) {
     SleepFor(cluster_.world.clock(), milliseconds(20));
   }
+  if (cluster_.history.age() != age) Count("recovery");
 }
 
 bool SimOperator::CanJoin(const SimServer& server) {
@@ -216,18 +229,26 @@ bool SimOperator::CanJoin(const SimServer& server) {
 void SimOperator::JoinInAbsence(SimServer& server, const std::vector<SimServer*>& members) {
   if (!CanJoin(server)) return;
   SimServer& away = *members[random().Below(members.size())];
+  const RaftId id = away.raft_id();
   away.TakeAway();
-  Join(server);
+  Join(server, "join in a member's absence");
   if (random().Chance(0.7)) RestartAllBut(server, away);
-  if (random().Chance(0.5)) away.MoveRaft();
+  if (random().Chance(0.5)) {
+    away.MoveRaft();
+    moves_[&away] = {id, "moved Raft address"};
+  }
   away.BringBack();
 }
 
 void SimOperator::RestartAllBut(const SimServer& one, const SimServer& other) {
   for (SimServer* server : Select(true)) {
     if (server == &one || server == &other) continue;
+    const RaftId id = server->raft_id();
     server->Crash(Loss::kNothing);
-    if (random().Chance(0.3)) server->MoveRaft();
+    if (random().Chance(0.3)) {
+      server->MoveRaft();
+      moves_[server] = {id, "moved Raft address"};
+    }
     server->Start();
     SleepFor(cluster_.world.clock(), milliseconds(1500 + random().Below(1500)));
   }
@@ -242,7 +263,7 @@ void SimOperator::Exchange() {
   SimServer& one = *members[random().Below(members.size())];
   SimServer& other = *servers_[random().Below(servers_.size())];
   if (!are_in_place || members.size() < 3 || &one == &other) return;
-  ++exchanges_;
+  moves_[&one] = {one.raft_id(), "exchanged addresses"};
   one.TakeAway();
   other.Crash(Loss::kNothing);
   one.ExchangeAddresses(other);
@@ -272,9 +293,9 @@ void SimOperator::RepairUndisturbed() {
   if (wait_until([&] { return CanJoin(server); })) JoinInAbsence(server, Select(true));
 }
 
-void SimOperator::Join(SimServer& server) {
+void SimOperator::Join(SimServer& server, const char* kind) {
   if (!CanJoin(server)) return;
-  if (client_->JoinMetaNode(server.http_address(), kPatience)) ++joins_;
+  if (client_->JoinMetaNode(server.http_address(), kPatience)) Count(kind);
 }
 
 }  // namespace almanac::testing::sim

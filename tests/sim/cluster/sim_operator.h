@@ -8,8 +8,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "almanac/meta_client.h"
@@ -35,11 +37,8 @@ class SimOperator {
     is_ending_ = true;
   }
   [[nodiscard]] bool is_finished() const { return is_finished_; }
-  [[nodiscard]] std::uint64_t removals() const { return removals_; }
-  [[nodiscard]] std::uint64_t joins() const { return joins_; }
-  [[nodiscard]] std::uint64_t readmissions() const { return readmissions_; }
-  [[nodiscard]] std::uint64_t recoveries() const { return recoveries_; }
-  [[nodiscard]] std::uint64_t exchanges() const { return exchanges_; }
+  /// Counts the members whose new addresses have reached the metadata.
+  void CountMoves();
   /// On record in the newest state.
   [[nodiscard]] static bool IsMember(const History& history, const SimServer& server);
   /// That member, and no other one, is on record where it listens.
@@ -53,7 +52,7 @@ class SimOperator {
   void Replace(SimServer& server);
   /// Whether the leader re-admits the lost server by itself in time.
   [[nodiscard]] bool AwaitReadmission();
-  void Join(SimServer& server);
+  void Join(SimServer& server, const char* kind = "join");
   /// While one of `members` is away, which hears of it only when it is back.
   void JoinInAbsence(SimServer& server, const std::vector<SimServer*>& members);
   /// One after the other, as an upgrade does; who leads changes meanwhile.
@@ -77,6 +76,7 @@ class SimOperator {
   void ComeToTermsWithLoss();
   void RemoveLost();
   void KnowMembers();
+  void Count(const char* kind) { ++cluster_.world.coverage()[kind]; }
   [[nodiscard]] std::vector<SimServer*> Select(bool are_members) const;
   [[nodiscard]] Random& random() { return cluster_.world.random(); }
 
@@ -87,11 +87,9 @@ class SimOperator {
   const std::unique_ptr<MetaClient> client_;
   SimServer* lost_ = nullptr;  ///< Its machine was replaced, and it is a member yet.
   int fruitless_ = 0;          ///< Attempts to remove it.
-  std::uint64_t removals_ = 0;
-  std::uint64_t joins_ = 0;
-  std::uint64_t readmissions_ = 0;
-  std::uint64_t recoveries_ = 0;
-  std::uint64_t exchanges_ = 0;
+  /// Members with new addresses that are not on record yet, and the kind of each move.
+  std::map<const SimServer*, std::pair<RaftId, const char*>> moves_;
+  bool has_recovered_ = false;
   bool is_finishing_ = false;
   bool is_ending_ = false;
   bool is_finished_ = false;

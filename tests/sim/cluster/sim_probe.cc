@@ -84,7 +84,10 @@ void SimProbe::Order(const std::string& server) {
 void SimProbe::Judge(const std::string& key, const http::ClientResponse& response) {
   if (response.status == 200) {
     const auto answer = wire::DecodeResponse(response.body);
-    if (answer && answer->index) return cluster_.history.OnAcknowledged(key, *answer->index);
+    if (answer && answer->index) {
+      ++cluster_.world.coverage()["command without an id"];
+      return cluster_.history.OnAcknowledged(key, *answer->index);
+    }
     return cluster_.history.OnRejected(key, answer && answer->error ? *answer->error : "no answer");
   }
   // Contracts 30: what may happen yet is called so.

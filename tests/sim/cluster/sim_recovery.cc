@@ -36,6 +36,7 @@ void SimServer::Recover() {
   if (random.Chance(0.5)) {
     disk().FailAt(disk().operations() + 1 + random.Below(kCutWithin), Fault::kPowerCut);
     (void)run();
+    if (disk().fault_happened()) ++cluster_.world.coverage()["interrupted recovery"];
     disk().Reboot(Loss::kTorn);
   }
   const Status recovered = run();

@@ -39,6 +39,17 @@ Result<std::vector<SocketAddress>> ResolveNumber(const HostPort& at) {
   return std::vector{*address};
 }
 
+/// The names and the contents of all files below `directory`.
+std::string ContentsBelow(FaultyFileSystem& disk, const std::string& directory) {
+  std::string all;
+  for (const DirectoryEntry& entry : disk.List(directory).value_or(std::vector<DirectoryEntry>())) {
+    const std::string path = directory + "/" + entry.name;
+    all += path;
+    all += entry.kind == FileKind::kDirectory ? ContentsBelow(disk, path) : disk.Contents(path);
+  }
+  return all;
+}
+
 /// Seeds differ from life to life: what a process draws, it never draws again.
 class LifeRandom final : public Random {
  public:
@@ -57,7 +68,7 @@ class SimServer::Life {
   explicit Life(SimServer& server)
       : server_(server),
         random_(server.cluster_.world.random().Next()),
-        files_(server.disk()),
+        files_(server.disk(), server.cluster_.world.coverage()),
         loop_(std::make_shared<SimLoop>(server.cluster_.world.queue())),
         peers_(server.cluster_.http, server.endpoint()),
         data_(server.cluster_.http, server.endpoint()),
@@ -247,7 +258,11 @@ void SimServer::Crash(Loss loss) {
   life_->Kill();
   remains_.push_back(std::move(life_));
   life_ = nullptr;
+  if (loss == Loss::kNothing) return disk().Reboot(loss);
+  const std::string before = ContentsBelow(disk(), kDirectory);
   disk().Reboot(loss);
+  if (ContentsBelow(disk(), kDirectory) == before) return;
+  ++cluster_.world.coverage()[loss == Loss::kTorn ? "torn write" : "lost write"];
 }
 
 void SimServer::LoseMachine() {
@@ -290,7 +305,10 @@ void SimServer::OnState() {
   const auto now = state();
   if (now == nullptr) return;
   cluster_.world.queue().After(kWakingTime, [this, life = lives_, have = now->index().value()] {
-    if (is_up() && lives_ == life) CheckPolls(have);
+    if (!is_up() || lives_ != life) return;
+    CheckPolls(have);
+    if (options_.clock_skew == Duration() || !IsLeader()) return;
+    ++cluster_.world.coverage()["leader with a wrong clock"];
   });
 }
 

@@ -7,6 +7,7 @@
 
 #include <cstdlib>
 
+#include "testing/coverage.h"
 #include "testing/kits/log_test_kit.h"
 #include "testing/slowness.h"
 
@@ -21,8 +22,8 @@ constexpr std::uint64_t kSegment = 12 * 1024;
 
 class RandomLife {
  public:
-  explicit RandomLife(std::uint64_t seed)
-      : random_(seed), files_(seed), has_background_(seed % 4 < 2) {
+  RandomLife(std::uint64_t seed, testing::Coverage& coverage)
+      : coverage_(coverage), random_(seed), files_(seed), has_background_(seed % 4 < 2) {
     EXPECT_TRUE(files_.MakeDirectory(kLogDirectory));
     files_.SetWriteBack(seed % 2 == 0 ? 0 : 0.2);
     states_.emplace_back();
@@ -30,9 +31,14 @@ class RandomLife {
 
   ::testing::AssertionResult Run() {
     for (int incarnation = 0; incarnation < 12; ++incarnation) {
-      if (random_.Chance(0.9))
-        files_.FailAt(files_.operations() + 1 + random_.Below(120), AFault());
+      Fault fault = Fault::kPowerCut;
+      if (random_.Chance(0.9)) {
+        fault = AFault();
+        files_.FailAt(files_.operations() + 1 + random_.Below(120), fault);
+      }
       if (auto lived = Live(); !lived) return lived;
+      const char* const names[] = {"power cut", "full disk", "broken disk"};
+      if (files_.fault_happened()) ++coverage_[names[static_cast<int>(fault)]];
       const Loss losses[] = {Loss::kNothing, Loss::kAll, Loss::kTorn, Loss::kTorn};
       files_.Reboot(losses[random_.Below(4)]);
       files_.SetFull(false);
@@ -61,8 +67,10 @@ class RandomLife {
     auto opened = OpenLog(files_, snapshot_, kSegment, background);
     if (!opened) {
       // Only the fault that was asked for explains that.
-      if (files_.fault_happened()) return ::testing::AssertionSuccess();
-      return ::testing::AssertionFailure() << "refused: " << opened.error().message;
+      if (!files_.fault_happened())
+        return ::testing::AssertionFailure() << "refused: " << opened.error().message;
+      ++coverage_["fault during a start"];
+      return ::testing::AssertionSuccess();
     }
     if (auto found = Check(opened->recovered); !found) return found;
     for (int i = 0; i < 25; ++i) {
@@ -80,6 +88,8 @@ class RandomLife {
       Status done = run();
       if (!done && done.error().code == ErrorCode::kExhausted && random_.Chance(0.8)) done = run();
       if (!done) return ::testing::AssertionSuccess();
+      const char* const names[] = {"write", "compaction", "snapshot", "reset"};
+      ++coverage_[names[step.index()]];
       if (MakesDurable(step)) durable_ = states_.size() - 1;
     }
     return ::testing::AssertionSuccess();
@@ -89,6 +99,7 @@ class RandomLife {
     const LogContent found = ContentOf(recovered);
     for (std::size_t i = durable_; i < states_.size(); ++i) {
       if (found != states_[i].BehindSnapshot(snapshot_)) continue;
+      if (found != states_.back().BehindSnapshot(snapshot_)) ++coverage_["lost write"];
       ModelLog now = states_[i];
       now.StartWith(snapshot_);
       states_.assign(1, std::move(now));
@@ -153,6 +164,7 @@ class RandomLife {
                      random_.Chance(0.1) ? "context" : "");
   }
 
+  testing::Coverage& coverage_;
   SeededRandom random_;
   FaultyFileSystem files_;
   const bool has_background_;
@@ -168,9 +180,14 @@ constexpr std::uint64_t kLives = kSlownessOfBuild > 1 ? 200 : 1500;
 TEST(LogRandom, NoLifeLosesWhatWasAcknowledged) {
   const char* text = std::getenv("ALMANAC_SEEDS");
   const std::uint64_t seeds = text != nullptr ? std::strtoull(text, nullptr, 10) : kLives;
+  testing::Coverage coverage;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
-    ASSERT_TRUE(RandomLife(seed).Run()) << "seed " << seed;
+    ASSERT_TRUE(RandomLife(seed, coverage).Run()) << "seed " << seed;
   }
+  const std::string unreached = testing::ReportUnreached(
+      coverage, {"power cut", "full disk", "broken disk", "fault during a start", "lost write",
+                 "write", "compaction", "snapshot", "reset"});
+  EXPECT_TRUE(seeds < kLives || unreached.empty()) << "no seed reached: " << unreached;
 }
 
 }  // namespace
