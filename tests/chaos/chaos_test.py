@@ -6,6 +6,7 @@
   chaos_test.py --bin DIR [--runs N | --minutes N] [--seed N]
 
 Run K of seed S is repeated by `--seed S+K --runs 1`. A run that did too little, or that a judge can't decide, has failed.
+Each run has half of the kinds of faults. An even seed and the next one must reach every fault and every operation.
 """
 import argparse
 import collections
@@ -18,6 +19,7 @@ import time
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster")]
 
 import harness  # noqa: E402
+import coverage_kit  # noqa: E402
 import faults  # noqa: E402
 import linearizability  # noqa: E402
 import log_checker  # noqa: E402
@@ -29,7 +31,7 @@ import wire  # noqa: E402
 SIZE = 3
 CLIENTS = 5
 WATCHERS = 3
-FAULTS = 3
+OPERATIONS = ["create", "update", "drop", "read", "poll"]
 #: A run that acknowledged less than this proves nothing.
 ANSWERS_MIN = 150
 #: After the last fault each client must get something done within this.
@@ -61,6 +63,7 @@ class Run:
         self.args, self.seed, self.net = args, seed, net
         self.random = random.Random(seed)
         self.done = []
+        self.counts = collections.Counter()
 
     def __call__(self):
         with harness.Cluster(size=0) as cluster:
@@ -87,15 +90,12 @@ class Run:
 
     def make_trouble(self, cluster, clients):
         every = faults.Faults(cluster, self.net, self.random)
-        for _ in range(FAULTS):
+        for name in faults.deal(self.seed, bool(self.net)):
             faults.last_for(self.random.uniform(0.2, 1), clients)
-            name = self.random.choice(every.names())
             mend = every.begin(name)
-            if mend is None:
-                continue
-            self.done.append(name)
             faults.last_for(self.random.uniform(0.3, 2.5), clients)
             mend()
+            self.done.append(name)
 
     def check_recovery(self, clients):
         """Whatever happened: it goes on by itself."""
@@ -121,6 +121,8 @@ class Run:
         for key in registers.KEYS:
             if not linearizability.find_order(on_key(history, key), lambda o, now: apply_to_key(o, key, now), None):
                 raise log_checker.Violation("no order of the operations on %s explains their answers" % key)
+        self.counts.update(o.kind for o in history if o.result == "" or o.kind == "read" and o.is_known)
+        self.counts.update(self.done, poll=sum(len(w.seen) for w in watchers))
         return {"operations": len(history), "answered": known, "unknown": len(history) - known,
                 "polled": sum(len(w.seen) for w in watchers), "checked": checked}
 
@@ -159,14 +161,15 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", required=True)
     parser.add_argument("--programs", nargs="*", help="named so that whoever builds for tests knows")
-    parser.add_argument("--runs", type=int, default=20)
+    parser.add_argument("--runs", type=int, default=10)
     parser.add_argument("--minutes", type=float, help="instead of a number of runs")
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(10**9))
+    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(0, 10**9, 2))
     args = parser.parse_args()
     reason = network.enter()
     harness.BIN = os.path.abspath(args.bin)
     print("network: %s" % ("loopback, no partitions: " + reason if reason else "namespaces"))
     print("clocks: %s" % ("libfaketime" if os.path.exists(faults.FAKETIME) else "as they are: libfaketime is missing"))
+    print("disks: %s" % ("slowed by strace" if faults.can_trace() else "as they are: strace is missing or may not attach"))
     totals, counts, began = collections.Counter(), collections.Counter(), time.monotonic()
     done = 0
     while done < args.runs if args.minutes is None else time.monotonic() - began < args.minutes * 60:
@@ -180,11 +183,10 @@ def main():
                 figures = run()
         print("seed %d: %s; %s" % (harness.SEED, ", ".join(run.done), figures), flush=True)
         totals.update(figures)
-        counts.update(run.done)
+        counts.update(run.counts)
         done += 1
     print("%d runs, 0 violations, 0 undecided: %s" % (done, dict(totals)))
-    for name, count in sorted(counts.items()):
-        print("  %-16s %d" % (name, count))
+    coverage_kit.report(counts, faults.names(not reason) + OPERATIONS, done >= 2 + args.seed % 2)
 
 
 if __name__ == "__main__":

@@ -2,10 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """What goes wrong while clients work: processes, network, disks, clocks, members. Each fault begins, lasts, and is mended.
 
-A fault: begin() -> what mends it, or None where it can't be had here. Names are what the table of a run counts.
+begin() returns the function that mends the fault. One of the two raises unless the fault has taken effect.
 """
+import email.utils
 import os
+import pathlib
+import random
 import shutil
+import signal
 import subprocess
 import time
 
@@ -15,6 +19,35 @@ import process_cluster as pc
 FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
 DAY = 86400
 SLOW_CALLS = "fdatasync,fsync,pwrite64"
+#: Refilling a server leaves it and the leader with a snapshot, and the judges need one server that has none.
+#: A run therefore has only one refill.
+REFILLS = ["replace member", "empty volume"]
+
+
+def can_trace() -> bool:
+    scope = pathlib.Path("/proc/sys/kernel/yama/ptrace_scope")
+    return bool(shutil.which("strace")) and (os.geteuid() == 0 or not scope.exists() or scope.read_text().strip() == "0")
+
+
+def names(has_network: bool) -> list[str]:
+    """The faults that this machine can cause."""
+    out = ["kill one", "kill leader", "kill all", "stop leader", "pause one", "pause leader", *REFILLS]
+    if has_network:
+        out += ["cut off leader", "cut off one", "cut leader out", "cut leader in", "cut one pair", "cut all"]
+    if can_trace():
+        out.append("slow disk")
+    if os.path.exists(FAKETIME):
+        out.append("clock jump")
+    return out
+
+
+def deal(seed: int, has_network: bool) -> list[str]:
+    """The faults of one run, in their order. The seeds 2n and 2n + 1 share all kinds between them."""
+    order = random.Random(seed // 2)
+    others = [name for name in names(has_network) if name not in REFILLS]
+    deck = order.sample(REFILLS, len(REFILLS)) + order.sample(others, len(others))
+    hand = deck[seed % 2::2]
+    return order.sample(hand, len(hand))
 
 
 class Faults:
@@ -22,18 +55,6 @@ class Faults:
 
     def __init__(self, cluster, network, random):
         self.cluster, self.network, self.random = cluster, network, random
-        # Refilling a server leaves it and the leader with a snapshot, and the judges need one server that has none.
-        # A run therefore has only one refill.
-        self.has_refilled = False
-
-    def names(self):
-        out = ["kill one", "kill leader", "kill all", "stop leader", "pause one", "pause leader", "slow disk",
-               "replace member", "empty volume"]
-        if self.network:
-            out += ["cut off leader", "cut off one", "cut leader out", "cut leader in", "cut one pair", "cut all"]
-        if self.cluster.nodes[0].environment:
-            out.append("clock jump")
-        return out
 
     def begin(self, name):
         return getattr(self, "do_" + name.replace(" ", "_"))()
@@ -42,23 +63,16 @@ class Faults:
         return self.random.choice(self.cluster.nodes)
 
     def leader(self):
-        """Whoever a server takes for the leader now."""
-        for node in self.random.sample(self.cluster.nodes, len(self.cluster.nodes)):
-            try:
-                raft = node.status()["leader"]
-            except (OSError, ValueError, pc.http.client.HTTPException):
-                continue
-            named = [n for n in self.cluster.nodes if n.raft == raft]
-            if named:
-                return named[0]
-        return self.one()
+        """A server that takes itself for the leader."""
+        return pc.wait_for("a leader", lambda: next((n for n in self.cluster.nodes if n.status()["leader"] == n.raft), None), 30)
 
     # -- processes
     def kill(self, nodes):
         for node in nodes:
             node.process.kill()
         for node in nodes:
-            node.process.wait()
+            if node.process.wait() != -signal.SIGKILL:
+                raise pc.ClusterError("%s had ended before it was killed: %s" % (node.name, node.tail()))
 
         def mend():
             for node in nodes:
@@ -83,6 +97,8 @@ class Faults:
 
     def pause(self, node):
         node.pause()
+        status = pathlib.Path("/proc/%d/status" % node.process.pid)
+        pc.wait_for("%s is paused" % node.name, lambda: "(stopped)" in status.read_text())
         return node.resume
 
     def do_pause_one(self):
@@ -95,7 +111,11 @@ class Faults:
     def cut(self, pairs):
         for source, target in pairs:
             self.network.cut(source, target)
-        return self.network.heal
+
+        def mend():
+            pc.wait_for("the cut loses a packet", lambda: any(self.network.is_losing(*pair) for pair in pairs))
+            self.network.heal()
+        return mend
 
     def places(self, node):
         at = self.cluster.nodes.index(node)
@@ -132,33 +152,35 @@ class Faults:
     # -- disk
     def do_slow_disk(self):
         node = self.leader() if self.random.random() < 0.5 else self.one()
-        try:
-            tracer = subprocess.Popen(
-                ["strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=" + SLOW_CALLS, "-e",
-                 "inject=%s:delay_enter=%d" % (SLOW_CALLS, self.random.choice([20000, 100000])),
-                 "-p", str(node.process.pid)], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                stderr=subprocess.DEVNULL)
-        except FileNotFoundError:
-            return None
+        calls = pathlib.Path(node.root, "slow-calls")
+        tracer = subprocess.Popen(
+            ["strace", "-f", "-qq", "-o", calls, "-e", "trace=" + SLOW_CALLS, "-e",
+             "inject=%s:delay_enter=%d" % (SLOW_CALLS, self.random.choice([20000, 100000])),
+             "-p", str(node.process.pid)], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
 
         def mend():
-            tracer.terminate()
-            tracer.wait()
+            try:
+                pc.wait_for("a write of %s is delayed" % node.name, lambda: "(DELAYED)" in calls.read_text(), 30)
+            finally:
+                tracer.terminate()
+                tracer.wait()
         return mend
 
     # -- clock
     def do_clock_jump(self):
         """Of one server; what was put right stays so for a while only."""
         node = self.one()
-        node.set_clock(self.random.choice([-DAY, -3600, 3600, DAY]))
-        return lambda: None
+        ahead = self.random.choice([each for each in (-DAY, -3600, 3600, DAY) if each != node.clock.ahead])
+        node.set_clock(ahead)
+
+        def has_jumped():
+            shown = email.utils.parsedate_to_datetime(pc.request(node.http, "GET", "/status")[1]["Date"])
+            return abs(shown.timestamp() - time.time() - ahead) < 60
+        return lambda: pc.wait_for("the clock of %s has jumped" % node.name, has_jumped)
 
     # -- members
     def do_empty_volume(self):
         """One is killed and comes back with an empty directory. Half the time it dies again while it is re-admitted."""
-        if self.has_refilled:
-            return None
-        self.has_refilled = True
         node = self.leader() if self.random.random() < 0.5 else self.one()
         node.kill()
         shutil.rmtree(node.dir)
@@ -173,9 +195,6 @@ class Faults:
 
     def do_replace_member(self):
         """One is removed under load, and added again while it goes on."""
-        if self.has_refilled:
-            return None
-        self.has_refilled = True
         nodes = self.cluster.nodes
         node = self.leader() if self.random.random() < 0.5 else self.one()
         others = [n for n in nodes if n is not node]
@@ -204,6 +223,7 @@ class Clock:
         self.set(ahead)
 
     def set(self, ahead):
+        self.ahead = ahead
         with open(self.path + ".new", "w", encoding="ascii") as f:
             f.write("%+d\n" % ahead)
         os.replace(self.path + ".new", self.path)

@@ -22,11 +22,13 @@ import urllib.parse
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster")]
 
 import harness  # noqa: E402
+import coverage_kit  # noqa: E402
 import faults  # noqa: E402
 import lease_judge  # noqa: E402
 import process_cluster as pc  # noqa: E402
 
 CONTENDERS = 20
+KILLS = 6
 NAMES = ("continuous_querier", "b", "c")
 #: Servers' clocks, in seconds from the right one.
 CLOCKS = (-faults.DAY, 0, faults.DAY)
@@ -180,15 +182,20 @@ def report(answers, days, gaps, seconds):
         raise pc.ClusterError("%d violations: %s" % (len(wrong), "\n".join(wrong[:10])))
     if len(known) < ANSWERS_MIN * kills or counts[200] < GRANTS_MIN * kills or holders < HOLDERS_MIN * kills:
         raise pc.ClusterError("too little happened to prove anything")
-    if os.path.exists(faults.FAKETIME) and len(days) < 2:
-        raise pc.ClusterError("all leaders' clocks were alike")
+    grants = {(a.name, a.token, a.owner) for a in known if a.is_granted}
+    owners = {(name, owner) for name, _, owner in grants}
+    reached = {"killed leader": kills, "grant": len(grants), "renewal": counts[200] - len(grants), "refusal": counts[409],
+               "further holder": len(owners) - len(dict(owners))}
+    if os.path.exists(faults.FAKETIME):
+        reached["leader with another clock"] = len(days) - 1
+    coverage_kit.report(reached, reached, kills >= KILLS)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", required=True)
     parser.add_argument("--programs", nargs="*", help="named so that whoever builds for tests knows")
-    parser.add_argument("--kills", type=int, default=6)
+    parser.add_argument("--kills", type=int, default=KILLS)
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(10**9))
     args = parser.parse_args()
     harness.BIN, harness.SEED = os.path.abspath(args.bin), args.seed

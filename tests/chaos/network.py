@@ -7,6 +7,7 @@ touched: the whole process moves into a fresh namespace, where a bridge joins on
 A direction is cut by sending its frames to a hardware address that nobody has: silence, as from a broken switch.
 """
 import os
+import socket
 import subprocess
 import sys
 
@@ -110,6 +111,13 @@ class Network:
             run(*self.prefix(source), "ip", "neigh", "replace", self.address(target), "lladdr", NOBODY, "dev", "eth0",
                 "nud", "permanent")
             self.cuts.add((source, target))
+
+    def is_losing(self, source: int, target: int) -> bool:
+        """Whether `source` is retransmitting on a connection to `target`."""
+        peer = "%08X:" % int.from_bytes(socket.inet_aton(self.address(target)), sys.byteorder)
+        with open("/proc/%d/net/tcp" % self.holders[source].pid, encoding="ascii") as table:
+            rows = [line.split() for line in table]
+        return any(row[2].startswith(peer) and int(row[6], 16) for row in rows)
 
     def heal(self):
         for source, target in self.cuts:
