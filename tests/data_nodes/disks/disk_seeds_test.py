@@ -4,11 +4,13 @@
 
 The steps stay outside the stated limits: no delete overlaps a job or queued handoff, and the operator merges nothing.
 """
+import collections
 import contextlib
 import random
 
 import job_kit
-import scenario
+import scenario  # isort: split
+import coverage_kit
 from job_kit import DATABASE, numbers_on
 from scenario import START, data_node, harness, pc
 from status_kit import codes, status, wait_status
@@ -74,15 +76,16 @@ class Mixed(VolumeCase):
         if self.cluster.ctl("maintenance", "start", node.tcp, "-delay", "0s", "-wait", "5s").returncode == 0:
             self.volumes[node].append(volume)
             self.cluster.must("maintenance", "end", node.tcp)
+            return None
+        return "refused maintenance"
 
     def restart_server(self):
         self.cluster.nodes[0].kill()
         self.cluster.nodes[0].start()
 
-    def change_disk(self, volume_of):
-        node = self.random.choice(self.nodes)
+    def change_disk(self, node, volume):
         jobs = len(self.jobs())
-        self.volumes[node].append(self.swap(node, volume_of(node)))
+        self.volumes[node].append(self.swap(node, volume))
         if status(self.cluster)["verdict"] == "ok":
             # The refill was quicker than the status. The node has its copy again before the job's last steps.
             (task,) = self.job(jobs + 1)["tasks"]
@@ -92,10 +95,14 @@ class Mixed(VolumeCase):
         self.wait_for_job(jobs + 1)
 
     def empty_disk(self):
-        self.change_disk(lambda node: None)
+        self.change_disk(self.random.choice(self.nodes), None)
 
     def old_volume(self):
-        self.change_disk(lambda node: self.random.choice(self.volumes[node] or [None]))
+        if not any(self.volumes.values()):
+            self.restart_node()
+            self.settle()
+        node = self.random.choice([node for node in self.nodes if self.volumes[node]])
+        self.change_disk(node, self.random.choice(self.volumes[node]))
 
     def leave_all_volumes(self):
         for node in self.nodes:
@@ -146,10 +153,13 @@ class Mixed(VolumeCase):
                 repeated = [self.delete, self.empty_disk, self.old_volume]
                 steps = kinds + self.random.choices(repeated, k=STEPS - len(kinds))
                 self.random.shuffle(steps)
-                for step in steps:
+                counts = collections.Counter()
+                # The cluster is still healthy at the first step, so it allows the maintenance.
+                for step in [self.snapshot_before_maintenance, *steps]:
                     print(step.__name__, flush=True)
-                    step()
+                    counts[step() or step.__name__] += 1
                     self.settle()
+                coverage_kit.report(counts, [kind.__name__ for kind in kinds])
 
 
 if __name__ == "__main__":
