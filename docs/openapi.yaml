@@ -1823,6 +1823,7 @@ components:
         dry-run: {type: boolean}
         job: {type: [integer, "null"], description: Null for an empty plan and for a dry run of a new job.}
         started-earlier: {type: boolean, description: "The job is that of an earlier request: one with the same id, or a drain of the same node."}
+        leaves-node-in-use: {type: boolean, description: "Of a drain: present if it can move nothing for lack of nodes, and so does not mark the node."}
         hands-over-queries: {type: boolean, description: "Of a drain: present until the node has handed over the continuous queries."}
         move-count: {type: integer}
         bytes: {type: integer}
@@ -1915,6 +1916,7 @@ components:
               detail: {type: string}
               missing-values: {type: integer}
               differing-values: {type: integer}
+              owners: {type: array, items: {type: string}, description: "The shard's present owners; absent if the shard is gone."}
               joining: {type: boolean, description: "The destination is an owner, and is marked as lacking the newest points."}
               start: {type: string, description: Of the shard group.}
               end: {type: string}
@@ -1936,6 +1938,7 @@ components:
       required: [total, copies, unlisted-nodes]
       properties:
         total: {type: integer}
+        warning: {type: string, description: "Empty, unless a stray matches no shard in the metadata."}
         unlisted-nodes: {type: array, items: {type: string}, description: Nodes that are down or did not list their shards.}
         copies:
           type: array
@@ -2002,7 +2005,9 @@ components:
         merged: {type: integer, description: Copies that would be merged into an existing one.}
         last-copy-count: {type: integer}
         last-copies: {type: array, items: {type: integer}, description: The first 20.}
-        doubtful-count: {type: integer, description: "Shards of a node that does not respond, of which the other running owners have no points."}
+        doubtful-count: {type: integer, description: "Shards of a node that does not respond, whose other replicas are empty or may be incomplete."}
+        conflicting-count: {type: integer, description: "The node's copies that are in a recorded conflict."}
+        has-delivered: {type: boolean, description: "Of remove-data: no write that the node has queued would be lost."}
         keeps-files-because: {type: string}
         warning: {type: string, description: For truncate-shards.}
       additionalProperties: false

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "model/conditions/observations.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 
@@ -73,6 +74,30 @@ std::map<ShardId, const model::ShardJob*> LastRepairs(const model::Cluster& clus
     });
   }
   return last;
+}
+
+std::set<ShardId> ShardsLeftInConflict(const model::Cluster& cluster) {
+  using enum model::TaskKind;
+  std::set<ShardId> shards;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    job->tasks.ForEach([&](const auto& task) {
+      const model::TaskKind kind = task->kind;
+      // A move takes the conflicting values along, and the other two concern no owner's copy.
+      if (task->result != model::TaskResult::kDone || kind == kMove || kind == kRetire ||
+          kind == kErase) {
+        return;
+      }
+      // A repair with a destination has replaced that copy as a whole.
+      if (kind == kRepair && task->differing_values > 0 && task->destination == NodeId()) {
+        shards.insert(task->shard);
+      } else {
+        shards.erase(task->shard);
+      }
+    });
+  }
+  const auto& verdicts = model::ObservationsOf(cluster).verdicts;
+  std::erase_if(shards, [&](ShardId shard) { return verdicts.Find(shard) != nullptr; });
+  return shards;
 }
 
 }  // namespace almanac::supervisor

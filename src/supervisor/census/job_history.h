@@ -33,4 +33,8 @@ namespace almanac::supervisor {
 /// live as long as `cluster`.
 [[nodiscard]] std::map<ShardId, const model::ShardJob*> LastRepairs(const model::Cluster& cluster);
 
+/// The shards in which a repair has left conflicting values, and that have not been compared since.
+/// A repair drops the shard's verdict, so until then only its task records the conflict.
+[[nodiscard]] std::set<ShardId> ShardsLeftInConflict(const model::Cluster& cluster);
+
 }  // namespace almanac::supervisor

@@ -105,7 +105,18 @@ std::string AdviseOnStrays(const std::string& address, const std::vector<Unowned
   if (const std::string erase = StrayDeleteCommand(address, copies); !erase.empty()) {
     advice += "; run " + erase + " to discard those that match no shard in the metadata";
   }
-  return advice;
+  const std::string newer = WarnOfNewerCopies(copies);
+  return newer.empty() ? advice : advice + "; " + newer;
+}
+
+std::string WarnOfNewerCopies(const std::vector<UnownedCopy>& copies) {
+  const auto is_unknown = [](const UnownedCopy& copy) {
+    return copy.is_stray() && !copy.is_in_metadata;
+  };
+  if (std::ranges::none_of(copies, is_unknown)) return "";
+  return "if the metadata was restored or recovered, the copies that it does not list can be newer "
+         "than the backup, and hold points that exist nowhere else; before you delete them, follow "
+         "docs/recovery.md#bring-back-newer-shards";
 }
 
 std::string WarnOfRepeatingIds(const model::Cluster& cluster,

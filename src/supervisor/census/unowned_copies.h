@@ -52,6 +52,8 @@ struct UnownedCopy {
 /// The same as prose, with the consequences.
 [[nodiscard]] std::string AdviseOnStrays(const std::string& address,
                                          const std::vector<UnownedCopy>& copies);
+/// A warning that the strays which match no shard may hold wanted points. Empty without any.
+[[nodiscard]] std::string WarnOfNewerCopies(const std::vector<UnownedCopy>& copies);
 /// A warning with its remedy if the cluster has yet to hand out the id of a copy, and otherwise an
 /// empty text. A node serves its existing files for a new shard with that id, in any database.
 [[nodiscard]] std::string WarnOfRepeatingIds(const model::Cluster& cluster,

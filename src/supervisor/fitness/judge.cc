@@ -64,6 +64,14 @@ bool NamesNode(const std::vector<model::IncompleteCopy>& copies, NodeId node) {
   return std::ranges::count(copies, node, &model::IncompleteCopy::node) > 0;
 }
 
+/// No comparison knows which replica is right, so a conflict concerns all of them. A displaced copy
+/// is the exception, because it is known to be outdated.
+void MarkConflict(JudgedShard* judged) {
+  const auto is_current = [](const JudgedCopy& copy) { return !copy.conditions.Has(kDisplaced); };
+  if (std::ranges::count_if(judged->copies, is_current) < 2) return;
+  for (JudgedCopy& copy : judged->copies) copy.conditions.Set(kConflicting, is_current(copy));
+}
+
 /// Without debts if none is recorded.
 const model::Absence& AbsenceIn(const model::Cluster& cluster, NodeId node) {
   static const model::Absence none;
@@ -233,6 +241,13 @@ JudgedShard Judge::OfShard(ShardId id) const {
   return OfShard(*std::ranges::find(shard.group->shards, id, &model::Shard::id));
 }
 
+JudgedShard Judge::OfShardToDrop(const model::Shard& shard) const {
+  if (!left_in_conflict_) left_in_conflict_ = ShardsLeftInConflict(cluster());
+  JudgedShard judged = OfShard(shard);
+  if (left_in_conflict_->contains(shard.id)) MarkConflict(&judged);
+  return judged;
+}
+
 void Judge::AddListings(const model::Shard& shard, JudgedShard* judged) const {
   const std::optional<Instant> written_by = FirstSeenWithPoints(census(), *judged);
   judged->is_written = written_by.has_value();
@@ -286,6 +301,7 @@ void Judge::AddDisks(JudgedShard* judged) const {
 void Judge::AddComparisons(const model::Shard& shard, JudgedShard* judged) const {
   const model::ShardVerdict* verdict = model::ObservationsOf(cluster()).verdicts.Find(shard.id);
   const bool is_clean = verdict != nullptr && verdict->is_clean();
+  if (verdict != nullptr && verdict->conflicts > 0) MarkConflict(judged);
   for (JudgedCopy& copy : judged->copies) {
     if (verdict != nullptr) {
       copy.conditions.Set(kIncomplete, NamesNode(verdict->incomplete, copy.id()));

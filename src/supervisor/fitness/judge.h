@@ -81,6 +81,9 @@ class Judge {
   [[nodiscard]] JudgedShard OfShard(const model::Shard& shard) const;
   /// The result has no copies if the metadata lacks the shard.
   [[nodiscard]] JudgedShard OfShard(ShardId id) const;
+  /// OfShard() for a decision that may drop a copy. It also finds a conflict that only the result
+  /// of a repair records, for which it reads the tasks of all jobs once.
+  [[nodiscard]] JudgedShard OfShardToDrop(const model::Shard& shard) const;
 
   /// The number of shards that the node lacks until they are refilled.
   [[nodiscard]] std::size_t CountShardsToRefill(NodeId id) const;
@@ -117,6 +120,7 @@ class Judge {
   mutable std::optional<std::map<NodeId, std::size_t>> shards_to_refill_;
   mutable std::optional<std::map<ShardId, const model::ShardJob*>> repairs_;
   mutable std::optional<std::map<NodeId, JoiningCopies>> joining_;
+  mutable std::optional<std::set<ShardId>> left_in_conflict_;
 };
 
 }  // namespace almanac::supervisor::fitness

@@ -109,6 +109,10 @@ constexpr auto kRows = std::to_array<Row>({
      {kStandIn}},
     {kIncomparable, "incomparable", "has a replica that cannot be compared", kFollowStatus,
      {kStandIn}},
+    {kConflicting, "conflicting", "and another replica have conflicting values",
+     "write those points again, or remove the wrong replica with `remove-shard`; then run "
+     "`influxd-ctl entropy repair SHARD`",
+     {kHeir}},
     {kClaimed, "claimed", "takes the points of a running `restore -merge`",
      "wait until that has ended",
      {kChange, kStop}},
@@ -116,8 +120,8 @@ constexpr auto kRows = std::to_array<Row>({
 
 constexpr auto kVariants = std::to_array<Variant>({
     {kSoleReplica, kReplica, {kDetached, kStarting}, {}},
-    {kRemovalHeir, kHeir, {kDisplaced}, {}},
-    {kAutoRepair, kHeir, {kUnindexed}, {kFull, kOtherDisk, kClaimed}},
+    {kRemovalHeir, kHeir, {kDisplaced, kConflicting}, {}},
+    {kAutoRepair, kHeir, {kUnindexed, kConflicting}, {kFull, kOtherDisk, kClaimed}},
     {kRepairSource, kSource, {kOldDisk}, {}},
     {kRefillSource, kSource, {}, {kOtherDisk}},
     {kAutoRefillSource, kSource, {}, {kOtherDisk, kIncomplete, kIncomparable}},

@@ -90,6 +90,7 @@ enum class Condition : std::uint8_t {
   kUnloaded,
   kUnconfirmed,
   kIncomparable,
+  kConflicting,
   kClaimed,
 };
 inline constexpr Condition kFirstCopyCondition = Condition::kUnreadable;

@@ -9,4 +9,4 @@ almanac_library(supervisor_placement SOURCES capacity.cc layout_of.cc recent_reb
   DEPS almanac_supervisor_planner almanac_supervisor_census)
 
 almanac_test(planner_test PROGRAM shard_tests
-  SOURCES homes_test.cc planner_test.cc rebalance_test.cc self_heal_test.cc capacity_test.cc DEPS almanac_supervisor_placement)
+  SOURCES conflicts_test.cc homes_test.cc planner_test.cc rebalance_test.cc self_heal_test.cc capacity_test.cc DEPS almanac_supervisor_placement)

@@ -148,6 +148,7 @@ struct Plan {
   std::vector<Usage> before;  ///< By NodeIndex.
   std::vector<Usage> after;
   std::vector<NewHomes> homes = {};  ///< Only those that change.
+  bool lacks_nodes = false;          ///< A shard is refused because no node can take a replica.
 };
 
 }  // namespace almanac::supervisor::placement

@@ -152,7 +152,7 @@ class LayoutBuilder {
   }
 
   [[nodiscard]] std::vector<Replica> ReplicasOf(const model::Shard& shard) const {
-    const fitness::JudgedShard judged = judge_.OfShard(shard);
+    const fitness::JudgedShard judged = judge_.OfShardToDrop(shard);
     std::vector<Replica> replicas;
     for (const model::ShardOwner& owner : shard.owners) {
       const auto at = positions_.find(owner.node_id);

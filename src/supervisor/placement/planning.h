@@ -137,7 +137,7 @@ class Planning {
     });
     if (static_cast<std::size_t>(staying) < layout_.shards[shard].replica_n) {
       const NodeIndex to = Destination(shard, node);
-      if (to == kNoNode) return Refuse(shard, NoDestination(shard));
+      if (to == kNoNode) return RefuseForLackOfNodes(shard);
       board_.Add(shard, to);
     }
     board_.Remove(shard, node);
@@ -146,7 +146,7 @@ class Planning {
   void Fill(ShardIndex shard) {
     while (board_.owners(shard).size() < Wanted(shard)) {
       const NodeIndex to = Destination(shard, kNoNode);
-      if (to == kNoNode) return Refuse(shard, NoDestination(shard));
+      if (to == kNoNode) return RefuseForLackOfNodes(shard);
       board_.Add(shard, to);
     }
   }
@@ -210,7 +210,10 @@ class Planning {
   }
 
   [[nodiscard]] Plan Finish() && {
-    for (ShardIndex shard = 0; shard < layout_.shards.size(); ++shard) KeepUnlessInherited(shard);
+    for (ShardIndex shard = 0; shard < layout_.shards.size(); ++shard) {
+      KeepConflictingCopies(shard);
+      KeepUnlessInherited(shard);
+    }
     board_.WriteTo(&plan_);
     homes_.WriteTo(&plan_);
     board_.room().AppendWarnings(&plan_.warnings);
@@ -228,6 +231,30 @@ class Planning {
   }
 
  private:
+  /// Gives the shard its running owners back if the plan would drop a conflicting copy. A move
+  /// takes the copy's values along, but new owners first take the places of those that are down.
+  void KeepConflictingCopies(ShardIndex shard) {
+    constexpr fitness::Condition kConflicting = fitness::Condition::kConflicting;
+    const Shard& planned = layout_.shards[shard];
+    if (board_.owners(shard).size() >= planned.owners.size()) return;
+    const auto dropped = std::ranges::find_if(planned.owners, [&](const Replica& replica) {
+      return replica.conditions.Has(kConflicting) && layout_.nodes[replica.node].is_up() &&
+             !board_.Owns(replica.node, shard);
+    });
+    if (dropped == planned.owners.end()) return;
+    for (const Replica& replica : planned.owners) {
+      if (!board_.Owns(replica.node, shard) && layout_.nodes[replica.node].is_up()) {
+        board_.Add(shard, replica.node);
+      }
+    }
+    const auto is_new = [&](NodeIndex node) { return board_.Original(node, shard) == nullptr; };
+    while (board_.owners(shard).size() > planned.owners.size()) {
+      board_.Remove(shard, FindOwner(shard, is_new));
+    }
+    Refuse(shard, fitness::WhyUnfit({kConflicting}, fitness::Purpose::kHeir,
+                                    layout_.nodes[dropped->node].address, planned.id));
+  }
+
   /// Gives the shard its running owners back if none that would remain can take over their points.
   void KeepUnlessInherited(ShardIndex shard) {
     const Replica* unfit = nullptr;
@@ -255,6 +282,11 @@ class Planning {
       return std::tuple(board_.CountInZone(shard, node), board_.Lacks(node, shard),
                         board_.load(node));
     });
+  }
+
+  void RefuseForLackOfNodes(ShardIndex shard) {
+    plan_.lacks_nodes = true;
+    Refuse(shard, NoDestination(shard));
   }
 
   [[nodiscard]] std::string NoDestination(ShardIndex shard) const {

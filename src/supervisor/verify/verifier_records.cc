@@ -12,6 +12,7 @@
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "supervisor/census/copy_review.h"
+#include "supervisor/census/job_history.h"
 #include "supervisor/losses/shard_ledger.h"
 #include "supervisor/verify/verifier.h"
 
@@ -158,16 +159,22 @@ void Verifier::Record(TermState& term, const std::vector<Finished>& finished) {
 
 // Returns the shards in which a newly ended `entropy show` job found a fault that no verdict
 // records. Only such a job finds damage that leaves a listing unchanged, or a small loss in a shard
-// that takes writes.
+// that takes writes. The same holds for a conflict that a repair has left, and whose verdict it has
+// dropped.
 std::set<ShardId> Verifier::ShardsWithUnrecordedFaults(TermState& term,
                                                        const model::Cluster& cluster,
                                                        const CensusReport& report) {
   std::set<ShardId> shards;
   const std::set<model::JobId> examined = std::exchange(term.examined, {});
+  bool has_new_changes = false;
   for (const auto& job : model::JobsOf(cluster).jobs) {
-    if (job->kind != model::JobKind::kCompare || !model::HasEnded(job->state)) continue;
+    if (!model::HasEnded(job->state)) continue;
     term.examined.insert(job->id);
     if (examined.contains(job->id)) continue;
+    if (job->kind != model::JobKind::kCompare) {
+      has_new_changes = true;
+      continue;
+    }
     job->tasks.ForEach([&](const auto& task) {
       using enum model::TaskResult;
       if (task->result != kDiffers && task->result != kRefused) return;
@@ -184,6 +191,7 @@ std::set<ShardId> Verifier::ShardsWithUnrecordedFaults(TermState& term,
       }
     });
   }
+  if (has_new_changes) shards.merge(ShardsLeftInConflict(cluster));
   return shards;
 }
 

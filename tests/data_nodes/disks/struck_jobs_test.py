@@ -128,9 +128,11 @@ class StruckJobs(VolumeCase):
     def test_the_homes_are_restored_when_a_joined_destination_is_removed(self):
         sources = self.begin_together(2)
         self.cluster.must("placement", "together", "-db", DATABASE)
-        for node in sources:  # No node can take the shard yet, so this only marks them.
-            self.cluster.ctl("drain", node.tcp, "-y")
         removed, _ = self.add(), self.add()
+        for node in sources:  # The mark outlasts the job.
+            job = self.start("drain", node.tcp)
+            self.cluster.must("jobs", "cancel", str(job), "-wait", "1m")
+        self.assertEqual(self.owners(), set(sources))
         self.cluster.let_the_leader_see()
         job = self.start("rebalance")
         self.wait_step(job, "catch-up")

@@ -124,7 +124,7 @@ class StalledJobs(unittest.TestCase):
         with kit.Cluster(1) as cluster:
             leaving, staying = cluster.begin(2)
             cluster.fill(2, POINTS)
-            self.assertIn(f"drain {leaving.tcp} -cancel", cluster.ctl("drain", leaving.tcp, "-y").stderr)
+            self.assertIn("nothing was changed", cluster.ctl("drain", leaving.tcp, "-y").stderr)
             (_, _, when), *_ = leaving.read_shard(DATABASE, 2)
             leaving.write_shard(DATABASE, 2, [f"t v=1 {when}"])
             staying.write_shard(DATABASE, 2, [f't v="text" {when + 1}'])

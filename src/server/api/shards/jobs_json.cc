@@ -69,6 +69,11 @@ boost::json::object TaskJson(const model::Cluster& cluster, std::size_t position
   out["differing-values"] = task.differing_values;
   out["joining"] = task.is_behind && model::HasJoined(task);
   if (const model::ShardView shard = model::FindShard(cluster, task.shard)) {
+    boost::json::array owners;
+    for (const model::ShardOwner& owner : shard.owners->list()) {
+      owners.emplace_back(NodeAddress(cluster, owner.node_id));
+    }
+    out["owners"] = std::move(owners);
     const WallTime end{shard.group->end_time};
     out["start"] = FormatGoTime(WallTime{shard.group->start_time});
     out["end"] = FormatGoTime(end);
@@ -155,6 +160,7 @@ boost::json::object PlanJson(const supervisor::ShardOrder& order,
                              {"omitted-count", planned.omitted},
                              {"refusal-count", planned.plan.refusals.size()}};
   if (planned.job) out["job"] = planned.job->value();
+  if (planned.leaves_node_in_use) out["leaves-node-in-use"] = true;
   out["moves"] = std::move(moves);
   out["refusals"] = std::move(refusals);
   out["warnings"] = boost::json::array(planned.plan.warnings.begin(), planned.plan.warnings.end());

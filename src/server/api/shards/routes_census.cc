@@ -147,6 +147,8 @@ boost::json::object PreviewJson(const supervisor::Preview& preview, const model:
           {"last-copy-count", preview.last_copies.size()},
           {"last-copies", last_copies},
           {"doubtful-count", preview.doubtful},
+          {"conflicting-count", preview.conflicting},
+          {"has-delivered", preview.has_delivered},
           {"keeps-files-because", preview.keeps_files_because}};
 }
 

@@ -23,7 +23,9 @@ boost::json::object UnownedCopiesJson(const supervisor::CensusReport& report) {
   boost::json::array copies;
   boost::json::array unlisted;
   std::size_t total = 0;
+  std::string warning;
   for (const supervisor::DataNodeReport& node : report.nodes) {
+    if (warning.empty()) warning = supervisor::WarnOfNewerCopies(node.unowned);
     if (!node.is_listed()) unlisted.emplace_back(node.node.tcp_address);
     for (const supervisor::UnownedCopy& copy : node.unowned) {
       if (++total > kUnownedListedMax) continue;
@@ -38,7 +40,10 @@ boost::json::object UnownedCopiesJson(const supervisor::CensusReport& report) {
                               {"stray", copy.is_stray()}});
     }
   }
-  return {{"total", total}, {"copies", std::move(copies)}, {"unlisted-nodes", std::move(unlisted)}};
+  return {{"total", total},
+          {"copies", std::move(copies)},
+          {"unlisted-nodes", std::move(unlisted)},
+          {"warning", warning}};
 }
 
 void OrderStrays(const CallPtr& call, supervisor::OrderKind kind) {

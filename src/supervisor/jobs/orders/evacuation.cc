@@ -79,6 +79,33 @@ Status CheckListsItsPoints(const CensusReport& report, const model::Node& node,
                   "its copies are gone, use -force");
 }
 
+/// The shards whose copies on the node are in a recorded conflict. A merge adds only missing
+/// values, so the node's side of each conflict would be lost.
+std::vector<ShardId> ConflictingCopies(const CensusReport& report, NodeId node) {
+  const fitness::Judge judge(report);
+  std::vector<ShardId> shards;
+  ForEachKeptShard(*report.cluster, [&](const auto&, const auto&, const model::Shard& shard) {
+    if (!shard.owners.Contains(node)) return;
+    const fitness::JudgedShard judged = judge.OfShardToDrop(shard);
+    const fitness::JudgedCopy* copy = judged.Find(node);
+    if (copy != nullptr && copy->conditions.Has(fitness::Condition::kConflicting)) {
+      shards.push_back(shard.id);
+    }
+  });
+  std::ranges::sort(shards);
+  return shards;
+}
+
+Status CheckNoConflict(const CensusReport& report, const model::Node& node) {
+  const std::vector<ShardId> shards = ConflictingCopies(report, node.id);
+  if (shards.empty()) return {};
+  return Fail(ErrorCode::kPrecondition,
+              "the removal could lose values of " + NameShards(shards) + ": " +
+                  WhyUnfit({fitness::Condition::kConflicting}, fitness::Purpose::kHeir,
+                           node.tcp_address, shards.front()) +
+                  (shards.size() > 1 ? ", and the same for each other shard" : ""));
+}
+
 /// Appends to `error` the shards that the failed evacuation has already disowned.
 Error WithDisownedShards(Error error, const model::Cluster& cluster,
                          const std::vector<model::ShardTask>& tasks) {
@@ -162,6 +189,7 @@ Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, N
   // A node that does not respond keeps its files, so the checks that guard deletion do not apply.
   if (survey->unreachable) return {};
   if (Status listed = CheckListsItsPoints(report, node, holdings); !listed) return listed;
+  if (Status equal = CheckNoConflict(report, node); !equal) return equal;
   if (!holdings.tasks.empty()) {
     if (Status can = CheckCanRetire(report); !can) return can;
   }
@@ -360,6 +388,13 @@ Result<Preview> ShardMoves::PreviewEvacuation(const std::string& address, Force 
   preview.owned = survey->holdings.owned;
   preview.last_copies = survey->holdings.last_copies;
   preview.doubtful = survey->holdings.doubtful.size();
+  preview.conflicting = ConflictingCopies(*survey->report, node->id).size();
+  if (!survey->unreachable) {
+    const auto why_unknown = CheckHandoff(*node, {*node});
+    // Without -force, the removal waits for the queues, or refuses.
+    preview.has_delivered = why_unknown ? why_unknown->empty() : force == Force::kNo;
+  }
+  preview.has_delivered = preview.has_delivered || survey->report->shards->total == 0;
   if (force == Force::kYes) return preview;
   const Status may = CheckEvacuation(*node, Duration::zero(), &*survey);
   if (!may && may.error().code == ErrorCode::kNotLeader) return tl::unexpected(may.error());

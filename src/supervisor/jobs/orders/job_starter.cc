@@ -14,6 +14,7 @@
 #include "model/conditions/maintenance.h"
 #include "model/events/event.h"
 #include "model/lookups.h"
+#include "model/placement/placement.h"
 #include "store/execute_and_wait.h"
 #include "supervisor/census/census.h"
 #include "supervisor/disks/refill_plan.h"
@@ -305,12 +306,6 @@ JobKind JobKindOf(OrderKind kind) {
   return JobKind::kRemove;
 }
 
-bool IsActiveDrainOf(const model::ShardJob& job, NodeId node) {
-  if (job.kind != JobKind::kDrain || model::HasEnded(job.state)) return false;
-  const model::ShardTask& first = *job.tasks.at(0);
-  return (first.replaced == NodeId() ? first.source : first.replaced) == node;
-}
-
 JobStarter::JobStarter(const JobStarterEnvironment& environment)
     : env_(environment), pool_("plan", 1, kQueuedOrdersMax) {}
 
@@ -336,15 +331,13 @@ Result<PlannedJob> JobStarter::Run(const ShardOrder& order) {
   }
   if (earlier == nullptr && order.kind == OrderKind::kRebalance) ready = CheckNoRebalance(*cluster);
   if (!ready) return tl::unexpected(ready.error());
-  if (earlier == nullptr && order.kind == OrderKind::kDrain && !order.is_dry_run) {
-    // Mark the node before planning, so that it gets no new shard group that the plan misses.
-    const auto marked = store::ExecuteAndWait(
-        env_.store, env_.clock, model::SetNodeDraining{order.nodes.at(0), true}, order.origin);
-    if (!marked) return tl::unexpected(marked.error());
-  }
-  auto planned = earlier == nullptr && order.kind == OrderKind::kHeal
+  const bool begins_drain = earlier == nullptr && order.kind == OrderKind::kDrain &&
+                            !model::PlacementOf(*cluster).MarksOf(order.nodes.at(0)).is_draining;
+  auto planned = begins_drain ? BeginDrain(order)
+                 : earlier == nullptr && order.kind == OrderKind::kHeal
                      ? MakeHealPlan(order)
                      : MakePlan(order, earlier, /*ignores_stalled_jobs=*/false);
+  if (planned && planned->leaves_node_in_use) return planned;
   if (planned && !planned->job) {
     const bool restores =
         order.kind == OrderKind::kHeal || !AbsentNodes(order, planned->nodes).empty();

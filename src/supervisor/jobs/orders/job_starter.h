@@ -79,6 +79,8 @@ struct PlannedJob {
   model::SetHomes homes = {};            ///< Stored before the job starts.
   std::vector<std::string> notes = {};
   std::vector<model::DatabaseMove> moves = {};  ///< Each stores its homes when it joins.
+  /// A drain can move nothing for lack of nodes, and so does not leave its node draining.
+  bool leaves_node_in_use = false;
 };
 
 /// Plans an order. `earlier` is the job of an earlier request for the same order, or null. Pure.
@@ -123,6 +125,8 @@ class JobStarter {
                                             bool ignores_stalled_jobs);
   /// Takes the shards that it needs from jobs that wait for a node that is down.
   [[nodiscard]] Result<PlannedJob> MakeHealPlan(const ShardOrder& order);
+  /// Plans the drain of a node that is not draining yet, and marks the node.
+  [[nodiscard]] Result<PlannedJob> BeginDrain(const ShardOrder& order);
   [[nodiscard]] Status Start(const ShardOrder& order, PlannedJob* planned);
 
   const JobStarterEnvironment env_;

@@ -371,6 +371,12 @@ Result<Preview> ShardMoves::PreviewRemove(const std::string& from, ShardId shard
   const auto found = model::FindShard(*(*report)->cluster, shard);
   if (found && IsKept(*found.database, *found.group) && found.owners->Contains(node->id)) {
     preview.last_copies = SurveyOneCopy(**report, *node, shard).last_copies;
+    const fitness::JudgedShard judged =
+        fitness::Judge(**report).OfShardToDrop({shard, found.owners->list(), {}});
+    const fitness::JudgedCopy* copy = judged.Find(node->id);
+    if (copy != nullptr && copy->conditions.Has(fitness::Condition::kConflicting)) {
+      preview.conflicting = 1;
+    }
   }
   const auto task = PlanRemoval(*node, shard, force);
   if (!task) return PreviewOf(task.error(), std::move(preview));

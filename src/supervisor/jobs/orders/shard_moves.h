@@ -70,6 +70,8 @@ struct Preview {
   std::vector<ShardId> last_copies;
   std::size_t doubtful = 0;         ///< See Holdings.
   std::string keeps_files_because;  ///< Empty if the files would be deleted.
+  std::size_t conflicting = 0;      ///< The node's copies that are in a recorded conflict.
+  bool has_delivered = false;       ///< No write that the node has queued would be lost.
 };
 
 /// A data node that may be deleted from the metadata.

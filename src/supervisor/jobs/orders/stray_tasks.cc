@@ -41,8 +41,10 @@ Status PlanStrays(const ShardOrder& order, const CensusReport& census, PlannedJo
   const bool merges = order.kind == OrderKind::kMergeStrays;
   const std::vector<ShardId>& asked = order.strays;
   std::set<ShardId> named(asked.begin(), asked.end());
+  std::vector<UnownedCopy> chosen;
   for (const UnownedCopy& copy : node->unowned) {
     if (asked.empty() ? !copy.is_stray() : named.erase(copy.shard) == 0) continue;
+    chosen.push_back(copy);
     if (merges && !model::FindShard(*census.cluster, copy.shard)) {
       planned->plan.refusals.push_back(
           {copy.shard, "not in the metadata, so there is nothing to merge it into"});
@@ -73,6 +75,9 @@ Status PlanStrays(const ShardOrder& order, const CensusReport& census, PlannedJo
     planned->plan.refusals.push_back({shard, address + " has no stray copy of it; see `strays`"});
   }
   if (merges) WarnOfUnsettledVolumes(planned);
+  if (std::string newer = WarnOfNewerCopies(chosen); !newer.empty()) {
+    planned->plan.warnings.push_back(std::move(newer));
+  }
   return {};
 }
 
