@@ -12,6 +12,8 @@
 #include <string_view>
 #include <utility>
 
+#include "server/health/drain_advice.h"
+
 namespace almanac::server {
 namespace {
 
@@ -178,6 +180,9 @@ void Reword(const supervisor::CensusReport& census, Cause* cause) {
     } else if (fault.code == "data-node-down") {
       fault.advice = "start or restart them; only if they are lost permanently, remove them";
     }
+  }
+  if (fault.code == "data-node-down" && !fault.commands.empty()) {
+    NameDrainsBeforeHeal(census, &fault);
   }
   bool affects_shards = false;
   for (HealthReason& effect : cause->effects) {

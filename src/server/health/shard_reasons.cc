@@ -14,10 +14,11 @@
 #include "datanode/copy_signs.h"
 #include "model/conditions/disks.h"
 #include "model/conditions/observations.h"
-#include "model/events/event_history.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
+#include "server/health/drain_advice.h"
 #include "server/health/losses.h"
+#include "server/health/stray_reason.h"
 #include "supervisor/census/copy_review.h"
 #include "supervisor/census/shard_notes.h"
 #include "supervisor/fitness/standing.h"
@@ -31,11 +32,6 @@ constexpr std::size_t kLeftCopiesPerCommand = 200;
 constexpr std::size_t kLostDatabasesNamed = 3;
 /// A DROP that a node misses deletes the other nodes' files, and leaves the metadata unchanged.
 constexpr const char* kRepeatDrop = "if a DROP has failed, repeat it while all nodes run; ";
-/// An inmem node opens no shard on a full disk, and a power cut can empty an index's MANIFEST. An
-/// intact shard then looks lost, and a disk new or old.
-constexpr const char* kRepairFirst =
-    "if a node has started on a full disk, free space and restart it; "
-    "after a power cut, first repair the node as docs/power_cuts.md describes; ";
 
 /// "; down: a:8088, b:8088", or nothing. The same with "refused" for those that cannot start.
 std::string DownNodesText(const supervisor::CensusReport& report, bool are_refused) {
@@ -83,94 +79,6 @@ std::string OtherDisksText(const model::Cluster& cluster) {
   return OtherDisksText(nodes);
 }
 
-/// A new disk counts too if a stray on it has read a write-ahead log that outlived the old one.
-bool IsOnOldDisk(const supervisor::CensusReport& report, const supervisor::DataNodeReport& node) {
-  const model::NodeDisk* disk =
-      report.cluster ? model::DisksOf(*report.cluster).Find(node.node.id) : nullptr;
-  if (disk == nullptr) return false;
-  const auto has_old_log = [&](const supervisor::UnownedCopy& copy) {
-    const datanode::ShardCounters* counters = node.activity->statistics.Find(copy.shard);
-    return copy.is_stray() && counters != nullptr && datanode::HasReplayedLog(*counters);
-  };
-  return disk->may_hold_deleted_points() || (disk->kind == model::DiskKind::kNew && node.activity &&
-                                             std::ranges::any_of(node.unowned, has_old_log));
-}
-
-/// Whether the events show that the database or policy of each stray was dropped. Only the node's
-/// statistics tell which those are.
-bool AreStraysOfDrops(const supervisor::CensusReport& report,
-                      const supervisor::DataNodeReport& node) {
-  if (!report.cluster || !node.activity) return false;
-  const model::EventHistory& events = model::EventsOf(report.cluster->private_state());
-  // Replaced metadata, and a node that joins with files, leave strays whose points may be wanted.
-  std::uint64_t after = 0;
-  for (const model::Event* event : events.Select({.action = "metadata.replace"})) after = event->id;
-  for (const char* action : {"data-node.add", "data-node.update"}) {
-    for (const model::Event* event : events.Select({.after = after, .action = action})) {
-      if (event->object == model::EventText(node.node.tcp_address)) after = event->id;
-    }
-  }
-  std::set<std::pair<std::string, std::string>> dropped;
-  for (const model::Event* event : events.Select({.after = after, .action = "database.drop"})) {
-    dropped.emplace(event->database, "");
-  }
-  for (const model::Event* event : events.Select({.after = after, .action = "policy.drop"})) {
-    dropped.emplace(event->database, event->object);
-  }
-  return std::ranges::all_of(node.unowned, [&](const supervisor::UnownedCopy& copy) {
-    if (!copy.is_stray()) return true;
-    const datanode::ShardCounters* counters = node.activity->statistics.Find(copy.shard);
-    if (copy.is_in_metadata || counters == nullptr) return false;
-    const std::string database = model::EventText(counters->database);
-    return dropped.contains({database, ""}) ||
-           dropped.contains({database, model::EventText(counters->policy)});
-  });
-}
-
-HealthReason StraysReason(const supervisor::CensusReport& report,
-                          const supervisor::DataNodeReport& node, std::string text) {
-  HealthReason reason{Verdict::kDegraded,
-                      "stray-copies",
-                      std::move(text),
-                      "merge the copies that may hold points which the owners lack, deleted "
-                      "points included; delete the others",
-                      {"influxd-ctl strays"}};
-  AddStrayCommands(node, &reason);
-  if (std::ranges::any_of(node.unowned, [](const supervisor::UnownedCopy& copy) {
-        return copy.origin == model::CopyOrigin::kSurplus;
-      })) {
-    reason.advice =
-        "wait for the next sweep with all data nodes up, which deletes a surplus copy if the "
-        "owners have all its values; then " +
-        reason.advice;
-  }
-  const std::string repeats =
-      report.cluster ? supervisor::WarnOfRepeatingIds(*report.cluster, node.unowned) : "";
-  if (!repeats.empty()) reason.advice = repeats;
-  const std::string& address = node.node.tcp_address;
-  if (repeats.empty() && AreStraysOfDrops(report, node)) {
-    reason.advice =
-        "their database or policy was dropped, and a write during a DROP leaves such copies; "
-        "delete them, and restart the node if that is refused";
-    reason.commands = {supervisor::StrayDeleteCommand(address, node.unowned)};
-    reason.dangerous.clear();
-    return reason;
-  }
-  if (!IsOnOldDisk(report, node)) return reason;
-  reason.advice =
-      "the node has returned with an old disk; " + std::string(kRepairFirst) +
-      "if points were deleted since that disk was in use, "
-      "delete these copies; merge them only if the owners have lost points; when that job "
-      "has ended, run heal";
-  reason.commands.resize(1);
-  reason.dangerous = {{"influxd-ctl strays delete " + ShellWord(address),
-                       "deletes these copies, with any points that only they hold"}};
-  if (std::string merge = supervisor::StrayMergeCommand(address, node.unowned); !merge.empty()) {
-    reason.dangerous.push_back({std::move(merge), "brings back the points that were deleted"});
-  }
-  return reason;
-}
-
 /// The nodes that a job is refilling.
 std::vector<std::string> NodesBeingRefilled(const supervisor::CensusReport& report,
                                             model::JobId job) {
@@ -187,24 +95,32 @@ std::vector<std::string> NodesBeingRefilled(const supervisor::CensusReport& repo
   return nodes;
 }
 
-/// The nodes whose old disks hold stray copies of under-replicated shards. `heal` cannot refill
-/// those copies.
-std::vector<std::string> NodesWithOldStrays(const supervisor::CensusReport& report) {
+/// `heal` is refused if it chooses a node that has a stray copy of the shard, so the strays come
+/// first. Returns whether each under-replicated shard has one; `heal` is then no step yet.
+bool AdviseStraysFirst(const supervisor::CensusReport& report, HealthReason* reason) {
   std::set<ShardId> lacking;
   for (const supervisor::ShardFault& fault : report.shards->faults) {
     if (fault.standing.health == supervisor::ShardHealth::kUnderReplicated)
       lacking.insert(fault.shard);
   }
-  const auto is_in_the_way = [&](const supervisor::UnownedCopy& copy) {
-    return copy.is_stray() && lacking.contains(copy.shard);
-  };
-  std::vector<std::string> nodes;
+  std::set<ShardId> hindered;
+  std::set<std::string> nodes;
+  bool are_all_old = true;
   for (const supervisor::DataNodeReport& node : report.nodes) {
-    if (IsOnOldDisk(report, node) && std::ranges::any_of(node.unowned, is_in_the_way)) {
-      nodes.push_back(node.node.tcp_address);
+    for (const supervisor::UnownedCopy& copy : node.unowned) {
+      if (!copy.is_stray() || !lacking.contains(copy.shard)) continue;
+      hindered.insert(copy.shard);
+      if (nodes.insert(node.node.tcp_address).second) {
+        are_all_old = are_all_old && IsOnOldDisk(report, node);
+      }
     }
   }
-  return nodes;
+  if (nodes.empty()) return false;
+  reason->advice = std::string("first delete or merge the stray copies on ") +
+                   (are_all_old ? "the old disk of " : "") + AbridgeList(nodes, kDownNodesNamed) +
+                   "; then restore the replicas with heal";
+  reason->commands.front() = "influxd-ctl strays";
+  return hindered == lacking;
 }
 
 /// No job reads or repairs a copy that has opened without its files, so a restart comes first.
@@ -253,16 +169,16 @@ void AdviseOnMissingReplicas(const supervisor::CensusReport& report, HealthReaso
     reason->advice = std::string(kRepairFirst) +
                      "refill those nodes from the other owners; an old disk is never merged";
   } else {
-    if (const std::vector<std::string> old = NodesWithOldStrays(report); !old.empty()) {
-      reason->advice = "first delete or merge the stray copies on the old disk of " +
-                       AbridgeList(old, kDownNodesNamed) + "; then restore the replicas";
-      reason->commands.front() = "influxd-ctl strays";
-    }
+    const bool awaits_strays = AdviseStraysFirst(report, reason);
     if (std::ranges::any_of(report.shards->faults, lacks_copy)) {
       reason->advice = std::string(kRepeatDrop) + kRepairFirst + "otherwise " + reason->advice;
     }
-    if (AdviseRestarts(report, supervisor::ShardHealth::kUnderReplicated, reason))
+    if (AdviseRestarts(report, supervisor::ShardHealth::kUnderReplicated, reason) ||
+        awaits_strays) {
       reason->commands.pop_back();
+    } else {
+      NameDrainsBeforeHeal(report, reason);
+    }
   }
 }
 
@@ -391,8 +307,8 @@ std::vector<HealthReason> ShardReasons(const supervisor::CensusReport& report) {
       : down.empty()        ? "restore the replicas"
                      : "start the data nodes that are down; if they are lost, restore the replicas",
       first_step == nullptr ? "influxd-ctl heal" : nullptr);
-  if (down.empty() && first_step == nullptr && !is_explained && tally.under_replicated > 0) {
-    AdviseOnMissingReplicas(report, &reasons.back());
+  if (first_step == nullptr && !is_explained && tally.under_replicated > 0) {
+    (down.empty() ? AdviseOnMissingReplicas : NameDrainsBeforeHeal)(report, &reasons.back());
   }
   add(tally.incomplete, "replicas-incomplete", "a replica that lacks points, so queries miss them",
       "if a DELETE or DROP has failed, repeat it while all nodes run, because a merge brings back "
@@ -402,7 +318,9 @@ std::vector<HealthReason> ShardReasons(const supervisor::CensusReport& report) {
       "a replica whose index lacks series, so queries miss them",
       "repair the index; that changes no value", "influxd-ctl heal");
   add(tally.conflicting, "replicas-conflict", "replicas with different values for the same point",
-      "write those points again; or remove one replica with remove-shard, and then run heal");
+      "write those points again, and then run entropy repair for each shard, which ends this "
+      "report if no conflict is left; or remove the wrong replica with remove-shard, and then run "
+      "heal");
   add(tally.incomparable, "replicas-incomparable", "replicas that cannot be compared",
       "remove the cause that the list of shards names");
   const auto has_problem = [](const supervisor::ShardFault& fault) {

@@ -1,0 +1,61 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+#include "server/health/drain_advice.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/text/lists.h"
+#include "model/lookups.h"
+#include "supervisor/census/census_report.h"
+
+namespace almanac::server {
+namespace {
+
+constexpr std::size_t kDrainsNamed = 5;
+
+/// The addresses of just enough draining nodes to give each shard its replicas.
+std::vector<std::string> DrainsInTheWay(const supervisor::CensusReport& report) {
+  std::set<std::string> needed;
+  for (const supervisor::ShardFault& fault : report.shards->faults) {
+    const model::ShardView shard = model::FindShard(*report.cluster, fault.shard);
+    if (!shard || fault.standing.health != supervisor::ShardHealth::kUnderReplicated) continue;
+    std::size_t usable = 0;
+    std::vector<std::string> draining;
+    for (const supervisor::DataNodeReport& node : report.nodes) {
+      if (node.state == supervisor::DataNodeState::kDown) continue;
+      if (!node.is_draining || shard.owners->Contains(node.node.id) ||
+          needed.contains(node.node.tcp_address)) {
+        ++usable;
+      } else {
+        draining.push_back(node.node.tcp_address);
+      }
+    }
+    for (const std::string& address : draining) {
+      if (usable++ < fault.standing.wanted) needed.insert(address);
+    }
+  }
+  return {needed.begin(), needed.end()};
+}
+
+}  // namespace
+
+void NameDrainsBeforeHeal(const supervisor::CensusReport& report, HealthReason* reason) {
+  if (!report.cluster ||
+      std::ranges::none_of(report.nodes, &supervisor::DataNodeReport::is_draining))
+    return;
+  const std::vector<std::string> nodes = DrainsInTheWay(report);
+  if (nodes.empty()) return;
+  reason->advice += "; heal finds no node for a replica while " + AbridgeList(nodes, kDrainsNamed) +
+                    (nodes.size() == 1 ? " is" : " are") +
+                    " draining, so first end the drain, or add a data node";
+  for (const std::string& address : nodes) {
+    reason->commands.insert(reason->commands.end() - 1,
+                            "influxd-ctl drain " + ShellWord(address) + " -cancel");
+  }
+}
+
+}  // namespace almanac::server
