@@ -6,6 +6,7 @@
 // Layer: ctl.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <functional>
 #include <map>
@@ -161,6 +162,10 @@ struct Question {
 
   /// Whether the request changes nothing.
   [[nodiscard]] bool is_read() const;
+
+  [[nodiscard]] bool is_forced() const {
+    return std::ranges::count(form, FormFields::value_type("force", "true")) > 0;
+  }
 };
 
 /// Returns `question` as a repeatable request for kCluster.

@@ -124,6 +124,8 @@ Result<ShownPreview> ParsePreview(std::string_view body) {
   preview.last_copy_count = JsonNumber(*object, "last-copy-count");
   preview.last_copies = http::JsonNumbers(*object, "last-copies");
   preview.doubtful_count = JsonNumber(*object, "doubtful-count");
+  preview.conflicting_count = JsonNumber(*object, "conflicting-count");
+  preview.has_delivered = http::JsonFlag(*object, "has-delivered");
   preview.keeps_files_because = JsonText(*object, "keeps-files-because");
   preview.warning = JsonText(*object, "warning");
   return preview;

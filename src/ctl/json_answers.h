@@ -105,6 +105,8 @@ struct ShownPreview {
   std::size_t last_copy_count = 0;
   std::vector<std::uint64_t> last_copies;  ///< The first of them.
   std::size_t doubtful_count = 0;
+  std::size_t conflicting_count = 0;
+  bool has_delivered = false;  ///< False if the server does not say.
   std::string keeps_files_because;
   std::string warning;
 };

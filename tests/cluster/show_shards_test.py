@@ -113,7 +113,7 @@ class ShowShards(unittest.TestCase):
         self.assertIn("dropped 2 shards from the metadata (2 owned only by this node, 0 already", done.stderr)
         done = self.cluster.ctl("remove-data", "-force", self.data[3])
         self.assertEqual(done.returncode, 0)
-        self.assertNotIn("dropped", done.stderr, "as recorded")
+        self.assertIn("dropped 1 shard from the metadata", done.stderr, "a script is warned too")
 
     def test_the_tool_of_the_reference_prints_the_same_table(self):
         tool = os.path.join(os.path.dirname(os.environ.get("ALMANAC_DATA_NODE", "/none/")), "influxd-ctl")

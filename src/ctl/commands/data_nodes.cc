@@ -53,12 +53,16 @@ CommandResult RemoveData(Invocation& invocation, const CommandFlags& flags,
   }
   if (!removed) return FailedToRemoveData(invocation, removed.error(), address);
   invocation.Report("Removed data node at " + address, JsonObject().Text("tcpAddr", address));
-  // As recorded, it is not told: it goes on taking writes that nobody will find.
-  if (flags.force && invocation.environment().has_reader && Probe(invocation, address, "data"))
+  if (!flags.force) return {};
+  invocation.Warn("-force has skipped the merge, so the cluster lacks any points that only " +
+                  address + " holds, and any writes that it had not delivered yet");
+  // The node is not told of its removal, and continues to accept writes.
+  if (Probe(invocation, address, "data")) {
     invocation.Warn(
         address +
         " is still running, so stop it; its files may hold the only copy of some points, "
         "so keep them until you have exported what you need with influx_inspect export");
+  }
   return {};
 }
 

@@ -67,6 +67,10 @@ CommandResult RemoveShard(Invocation& invocation, const CommandFlags& flags,
   if (!removed) return removed;
   invocation.Report("Removed shard " + id + " from " + from,
                     JsonObject().Raw("shard", id).Text("src", from));
+  if (flags.force) {
+    invocation.Warn(
+        "-force has skipped the merge, so any points that only this copy held are lost");
+  }
   return {};
 }
 

@@ -301,7 +301,8 @@ Sent Invocation::ResultOf(const Question& question, const Hop& hop,
   const auto warning = response->headers.Get("Almanac-Warning");
   const bool is_read = environment_.has_reader || output_ == Output::kJson;
   if (warning && (question.always_warns || is_read)) Warn(*warning);
-  if (const auto notice = response->headers.Get("Almanac-Notice"); notice && is_read) Warn(*notice);
+  const auto notice = response->headers.Get("Almanac-Notice");
+  if (notice && (is_read || question.is_forced())) Warn(*notice);
   return std::move(*response);
 }
 

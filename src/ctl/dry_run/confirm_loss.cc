@@ -28,7 +28,7 @@ CommandResult ConfirmLoss(Invocation& invocation, const Change& change, const Co
   } else {
     err << "Cannot determine the loss: " << PrintableText(plan.error().message) << "\n";
   }
-  if (!plan || plan->loses.empty()) {
+  if (!plan) {
     err << "-force skips the merge, so any points that only " << PrintableText(arguments[0])
         << " holds would be lost\n";
   }

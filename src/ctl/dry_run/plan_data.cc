@@ -105,6 +105,22 @@ bool IsOwnedBy(const ShownPreview& preview, const std::string& address) {
   return std::ranges::find(preview.owners, address) != preview.owners.end();
 }
 
+/// What `remove-data -force` loses of the shards that have another replica.
+void AddUnmergedLosses(const std::string& address, const ShownPreview& preview, Plan* plan) {
+  if (preview.owned > preview.last_copy_count) {
+    std::string loss = "any points that only " + address + " holds";
+    if (preview.doubtful_count > 0) {
+      loss += "; no other replica is known to be complete for " +
+              Count(preview.doubtful_count, "shard");
+    }
+    plan->loses.push_back(std::move(loss));
+  }
+  if (preview.conflicting_count > 0) {
+    plan->loses.push_back("the values of " + address + " in " +
+                          Count(preview.conflicting_count, "shard") + " whose replicas conflict");
+  }
+}
+
 }  // namespace
 
 PlanResult PlanAddData(Invocation& invocation, const CommandFlags& /*flags*/,
@@ -157,6 +173,10 @@ PlanResult PlanRemoveData(Invocation& invocation, const CommandFlags& flags,
   } else {
     plan.would.push_back("leave the node's files in place: " + preview->keeps_files_because);
   }
+  if (!preview->has_delivered && (flags.force || preview->refusal.empty())) {
+    plan.loses.push_back("any writes that " + address + " has not delivered to other nodes yet");
+  }
+  if (flags.force) AddUnmergedLosses(address, *preview, &plan);
   if (preview->last_copy_count > 0) {
     const std::string lost =
         preview->last_copy_count == 1
@@ -168,10 +188,6 @@ PlanResult PlanRemoveData(Invocation& invocation, const CommandFlags& flags,
     } else {
       plan.against.push_back("the node has the only copy of " + lost);
     }
-  }
-  if (flags.force && preview->doubtful_count > 0) {
-    plan.loses.push_back("any points in " + Count(preview->doubtful_count, "shard") +
-                         " that the other owners hold empty; they may never have been written");
   }
   return flags.force ? plan : WithRefusal(plan, *preview);
 }
@@ -243,6 +259,11 @@ PlanResult PlanRemoveShard(Invocation& invocation, const CommandFlags& flags,
     plan.against.emplace_back("this is the only copy of the shard");
   } else if (!preview->refusal.empty() && !IsOwnedBy(*preview, from)) {
     plan.against.push_back(from + " does not own the shard");
+  } else if (flags.force) {
+    plan.loses.push_back("any points of " + shard + " that only " + from + " holds");
+  } else if (preview->conflicting_count > 0) {
+    plan.loses.push_back("the values of " + shard + " on " + from +
+                         " that conflict with another replica");
   }
   return WithRefusal(plan, *preview);
 }

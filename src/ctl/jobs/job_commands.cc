@@ -11,6 +11,7 @@
 #include "base/os/await.h"
 #include "base/text/quantities.h"
 #include "base/text/shell_word.h"
+#include "ctl/jobs/cancellation.h"
 #include "ctl/jobs/give_up_shards.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
@@ -89,8 +90,10 @@ CommandResult UndoDrain(JobClient& client, const CommandFlags& flags, const std:
   PrintWrapped(node + (flags.dry_run ? " would take" : " takes") + " new shards", invocation.out());
   for (const std::uint64_t id : http::JsonNumbers(*undone, "cancelled-jobs")) {
     invocation.out() << (flags.dry_run ? "Would cancel job " : "Cancelling job ") << id << "\n";
-    if (flags.dry_run || flags.wait == Duration::zero()) continue;
-    if (auto ended = client.Await({id, flags.wait}); !ended) return tl::unexpected(ended.error());
+    if (!flags.dry_run && flags.wait > Duration::zero()) {
+      if (auto ended = client.Await({id, flags.wait}); !ended) return tl::unexpected(ended.error());
+    }
+    if (auto told = PrintCancellation(client, id); !told) return tl::unexpected(told.error());
   }
   return {};
 }
@@ -173,6 +176,7 @@ CommandResult KillOneTask(JobClient& client, const CommandFlags& flags, const st
     if (!job) return tl::unexpected(job.error());
   }
   invocation.SetAnswer(boost::json::serialize(*job));
+  PrintOutcomes(*job, invocation.out());
   if (!waits) return {};
   const std::string state = http::JsonText(task_of(*job), "state");
   if (state != "cancelled") {
@@ -321,6 +325,8 @@ CommandResult RunJobs(JobClient& client, const CommandFlags& flags, const Argume
   } else if (verb != "show") {
     PrintWrapped("Job " + words[1] + " is " + http::JsonText(*job, "state"), invocation.out());
   }
+  if (verb == "cancel") job = PrintCancellation(client, id);
+  if (!job) return tl::unexpected(job.error());
   const bool follows = waits && (verb == "show" || verb == "resume");
   CommandResult done = follows ? AwaitSuccess(client, id, flags.wait, &*job) : CommandResult();
   invocation.SetAnswer(boost::json::serialize(*job));

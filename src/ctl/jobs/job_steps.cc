@@ -30,7 +30,9 @@ void ShowJobPlan(Invocation& invocation, const boost::json::object& plan) {
 CommandResult CheckPlanIsWhole(const JobRequest& request, const boost::json::object& plan) {
   if (const std::uint64_t refused = http::JsonNumber(plan, "refusal-count"); refused > 0) {
     return NewError({false, "the plan leaves out " + FormatCount(refused, "shard"),
-                     request.step_after_refusals});
+                     http::JsonFlag(plan, "leaves-node-in-use")
+                         ? "nothing was changed, and the node still takes new shards"
+                         : request.step_after_refusals});
   }
   if (const std::uint64_t omitted = http::JsonNumber(plan, "omitted-count"); omitted > 0) {
     return NewError(
@@ -130,7 +132,9 @@ CommandResult RunJobRequest(JobClient& client, const CommandFlags& flags,
     if (!shown) return tl::unexpected(shown.error());
     ShowJobPlan(invocation, *shown);
     const std::uint64_t count = http::JsonNumber(*shown, "move-count");
-    if (flags.dry_run || (count == 0 && request.other_effect.empty())) {
+    const bool has_other_effect =
+        !request.other_effect.empty() && !http::JsonFlag(*shown, "leaves-node-in-use");
+    if (flags.dry_run || (count == 0 && !has_other_effect)) {
       if (count > 0) invocation.out() << "Dry run: nothing was changed\n";
       return FinishWithoutJob(invocation, request, *shown);
     }

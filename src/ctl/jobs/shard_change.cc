@@ -50,10 +50,8 @@ class ChangeObserver {
  private:
   /// `job` is empty while none is known: the server may be before it, after it, or need none.
   [[nodiscard]] std::string DescribeInterrupt(const std::string& job) const {
-    const bool is_forced =
-        std::ranges::count(change_.form, FormFields::value_type("force", "true")) > 0;
     const std::string text = change_.path.substr(1) + " continues on the server";
-    if (is_forced) return text + ", and no command stops it";
+    if (change_.is_forced()) return text + ", and no command stops it";
     const char* wipe = change_.path == "/remove-data" ? ", and then wipes the node" : "";
     if (!job.empty()) {
       return text + wipe + "; to stop it, run: " + invocation_.RunHere("jobs cancel " + job);

@@ -49,6 +49,9 @@ CommandResult ListStrays(JobClient& client) {
   if (const std::uint64_t total = http::JsonNumber(*reply, "total"); total >= rows.size()) {
     invocation.out() << "... and " << total - (rows.size() - 1) << " more\n";
   }
+  if (const std::string warning = http::JsonText(*reply, "warning"); !warning.empty()) {
+    PrintWrapped("warning: " + warning, invocation.err());
+  }
   for (const std::string& node : http::JsonTexts(*reply, "unlisted-nodes")) {
     PrintWrapped("warning: " + node + " could not be listed, so its copies may be missing here",
                  invocation.err());
