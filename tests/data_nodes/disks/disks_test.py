@@ -13,6 +13,7 @@ from pathlib import Path
 import disk_kit
 import job_kit
 import scenario
+from ending_kit import Operator
 from job_kit import DATABASE, lines, numbers_on
 from scenario import DAY, data_node, pc
 from status_kit import codes, status, wait_status
@@ -91,6 +92,7 @@ class OtherDisks(Case):
                 self.assert_ends(self.start("heal"))
                 self.assert_only_on([kept, swapped], range(1000, 1100))
                 self.wait_ok()
+                Operator(self.cluster).finish({DATABASE: lines(range(1000, 1100))})
 
     def test_a_shard_whose_points_were_all_dropped_is_not_filled_from_an_old_volume(self):
         kept, swapped = self.begin_marked(keys={})
@@ -123,6 +125,7 @@ class OtherDisks(Case):
         self.assert_ends(self.wait_for_job())
         self.assert_only_on([kept, restored], range(1100))
         self.assertRegex(self.cluster.must("events"), r"data-node\.disk.*old")
+        Operator(self.cluster).finish({DATABASE: lines(range(1100))})
 
     def test_an_old_disk_is_found_although_the_leader_dies_while_it_marks_it(self):
         _, node = self.begin_marked()

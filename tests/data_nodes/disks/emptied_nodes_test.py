@@ -10,6 +10,7 @@ import job_kit
 import operator_kit as kit
 import scenario
 import volume_kit
+from ending_kit import Operator
 from job_kit import DATABASE, lines, numbers_on
 from scenario import pc
 from status_kit import codes, wait_status
@@ -53,6 +54,7 @@ class Refills(Case):
                 self.assert_only_on([kept, emptied], range(1001))
                 self.assert_only_on([kept, emptied], shard=2)
                 self.assertEqual(self.readiness(emptied.tcp), "ok")
+                Operator(self.cluster).finish({DATABASE: lines(range(1001)) + lines(range(1000), day=1)})
 
     def test_the_shards_of_one_database_do_not_wait_for_each_other(self):
         kept, emptied = self.begin(2, REFILLING)
@@ -71,6 +73,7 @@ class Refills(Case):
         emptied.write(DATABASE, lines([1000]), consistency="all")
         self.assert_ends(self.wait_for_job())
         self.assert_only_on([kept, emptied], range(1001))
+        Operator(self.cluster).finish({DATABASE: lines(range(1001))})
 
     def test_a_node_without_its_list_of_servers_gets_no_clients_until_it_is_added(self):
         kept, emptied = self.begin(2, REFILLING)
@@ -89,6 +92,7 @@ class Refills(Case):
         self.assert_ends(1)
         self.wait_readiness(emptied, "ok")
         self.assert_only_on([kept, emptied])
+        Operator(self.cluster).finish({DATABASE: lines(range(1000))})
 
     def test_a_clean_restart_starts_no_job(self):
         kept, restarted = self.begin(2, REFILLING)
@@ -151,6 +155,8 @@ class Refills(Case):
         self.assert_stray_stays(late)
         self.assertEqual(self.owners(), {kept})
         self.assertEqual(numbers_on(kept), [number for number in range(1000) if number % 8])
+        Operator(self.cluster).finish({DATABASE: lines(number for number in range(1000) if number % 8)},
+                                      consents=["strays delete"])
 
 
 class Readiness(Case):

@@ -6,6 +6,7 @@ import json
 import disk_kit
 import job_kit
 import scenario
+from ending_kit import Operator
 from job_kit import DATABASE, GIVING_UP_SECONDS, SWEEPING, bulk, lines, numbers_on
 from scenario import pc
 from status_kit import codes, wait_status
@@ -63,6 +64,7 @@ class FullDisks(job_kit.JobCase):
                 disk_kit.restart(full)
                 wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok")
                 self.assertEqual(full.count(DATABASE), 1000)
+                Operator(self.cluster).finish({DATABASE: lines(range(1000))})
 
     def test_an_upload_to_a_full_disk_fails_and_leaves_nothing(self):
         (source,) = self.begin()

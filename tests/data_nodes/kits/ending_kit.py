@@ -40,8 +40,9 @@ def covers(*reasons: str, doubts: Mapping[str, str] | None = None) -> Callable[[
     """Marks a test as the scenario for these codes of docs/reasons.md. Write the arguments as literals.
 
     Each key of `doubts` is the beginning of a row in the table of docs/backup_rules.md#doubts, and its value is a
-    regular expression for the doubt's text. The test fails unless it calls Operator.finish(), `status` has shown
-    each reason to that operator, and a manifest under the cluster's root has each doubt.
+    regular expression for the doubt's text. The test fails unless it makes a backup and later calls
+    Operator.finish(), `status` has shown each reason to that operator, and a manifest under the cluster's root has
+    each doubt.
     """
     def decorate(test: _Test) -> _Test:
         @functools.wraps(test)
@@ -49,6 +50,7 @@ def covers(*reasons: str, doubts: Mapping[str, str] | None = None) -> Callable[[
             _finished.clear()
             test(case)
             case.assertTrue(_finished, "the scenario has not called Operator.finish()")
+            case.assertTrue(all(operator.had_backup for operator in _finished), "it has made no earlier backup")
             case.assertLessEqual(set(reasons), set().union(*(operator.seen for operator in _finished)))
             for pattern in (doubts or {}).values():
                 case.assertRegex("\n".join(text for operator in _finished for text in operator.doubts), pattern)
@@ -81,6 +83,8 @@ class Operator:
         self.seen: set[str] = set()
         #: The doubts of all backups under the cluster's root, as finish() found them.
         self.doubts: list[str] = []
+        #: Whether finish() found an earlier backup in the directory.
+        self.had_backup = False
 
     def back_up(self, *flags: str, status: int | None = 0) -> backup_kit.Backup:
         return backup_kit.back_up(self.cluster, *flags, name=self.directory, status=status, bind=self._server())
@@ -131,10 +135,10 @@ class Operator:
         """Follows the advice. Then each database has exactly these `points`, and so has a restore of the next backup.
 
         `points` are lines for values_of(), or values, in the policy "rp". They are those that still existed anywhere
-        and were not deleted. The operator must have made a backup before.
+        and were not deleted.
         """
         root = Path(self.cluster.root)
-        assert any((root / self.directory).glob("*.manifest")), "the scenario has made no earlier backup"
+        self.had_backup = any((root / self.directory).glob("*.manifest"))
         self.doubts = [text for path in root.glob("*/*.manifest")
                        for doubt in json.loads(path.read_bytes()).get("doubts", []) for text in doubt["reasons"]]
         wanted = {name: each if isinstance(each, dict) else values_of(each) for name, each in points.items()}

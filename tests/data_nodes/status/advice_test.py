@@ -7,6 +7,7 @@ from pathlib import Path
 
 import job_kit
 import scenario
+from ending_kit import Operator
 from job_kit import DATABASE, lines
 from scenario import pc
 from status_kit import codes, wait_status
@@ -71,6 +72,8 @@ class Advice(job_kit.JobCase):
     def test_after_a_heal_only_the_removal_is_left(self):
         _, lost = self.begin(2, {"move-grace": "500ms"})
         self.add()
+        operator = Operator(self.cluster)
+        operator.back_up()
         lost.kill()
         wait_status(self.cluster, "it is down", lambda found: "data-node-down" in codes(found))
         self.assertNotIn(LAST_RESORT, self.screen())
@@ -78,10 +81,13 @@ class Advice(job_kit.JobCase):
         self.assertNotIn(lost, self.cluster.shards(DATABASE)[1])
         (removal,) = commands_in(self.screen())
         self.assertIn(f"remove-data -force {lost.tcp}", removal)
+        operator.finish({DATABASE: lines(range(1000))}, consents=["remove-data -force"])
 
     def test_the_strays_of_four_nodes_are_cleared_one_after_another(self):
         """Each merge waits out the grace, so the next command always meets a job on its shard."""
         (owner,) = self.begin(1, {"move-grace": "2s"})
+        operator = Operator(self.cluster)
+        operator.back_up()
         for number in range(4):
             node = self.add()
             for shard in (1, 70):
@@ -96,6 +102,7 @@ class Advice(job_kit.JobCase):
                     lambda found: not found["jobs"] and not codes(found), 60)
         self.assertEqual([set(node.shards()) for node in self.cluster.data], [{1}] + [set()] * 4)
         self.assertEqual(job_kit.numbers_on(owner), list(range(1004)))
+        operator.finish({DATABASE: lines(range(1004))})
 
     def test_a_blocked_job_has_no_time_left(self):
         (source,) = self.begin(1, {"move-grace": "500ms", "concurrent-shards": "1", "merge-read-rate": "200000"})

@@ -11,6 +11,7 @@ import disk_kit
 import job_kit
 import operator_kit as kit
 import scenario
+from ending_kit import Operator
 from job_kit import DATABASE, lines, numbers_on
 from scenario import DAY, START, data_node, pc, shard_load
 from status_kit import codes, status, wait_status, wait_verified
@@ -104,6 +105,8 @@ class Findings(job_kit.JobCase):
 
     def test_a_missed_delete_is_reported_and_not_undone(self):
         first, second = self.begin(2, QUICK)
+        operator = Operator(self.cluster)
+        operator.back_up()
         wait_verified(self.cluster)
         first.execute_here(f"DELETE FROM m WHERE time < {START + 100}", DATABASE)
         wait_status(self.cluster, "the finding", lambda found: "replicas-incomplete" in codes(found))
@@ -113,9 +116,12 @@ class Findings(job_kit.JobCase):
         second.query(f"DELETE FROM m WHERE time < {START + 100}", DATABASE)
         wait_verified(self.cluster)
         self.assert_only_on([first, second], range(100, 1000))
+        operator.finish({DATABASE: lines(range(100, 1000))})
 
     def test_a_conflict_ends_as_the_manual_says(self):
         first, second = self.begin(2, QUICK)
+        operator = Operator(self.cluster)
+        operator.back_up()
         wait_verified(self.cluster)
         second.write_shard(DATABASE, 1, [f"m,s=0 v=-1i {START}"])
         wait_status(self.cluster, "the finding", lambda found: codes(found) == {"replicas-conflict"})
@@ -124,9 +130,12 @@ class Findings(job_kit.JobCase):
         self.cluster.must("heal", "-y", "-wait", "1m")
         wait_verified(self.cluster)
         self.assert_only_on([first, second])
+        operator.finish({DATABASE: lines(range(1000))})
 
     def test_a_damaged_file_ends_as_the_manual_says(self):
         first, second = self.begin(2, QUICK)
+        operator = Operator(self.cluster)
+        operator.back_up()
         wait_verified(self.cluster)
         disk_kit.restart(second, lambda: disk_kit.flip_bit(disk_kit.files_of(second, DATABASE, 1, ".tsm")[0], 12))
         wait_status(self.cluster, "the finding", lambda found: "replicas-incomparable" in codes(found))
@@ -135,6 +144,7 @@ class Findings(job_kit.JobCase):
         self.cluster.must("heal", "-y", "-wait", "1m")
         wait_verified(self.cluster)
         self.assert_only_on([first, second])
+        operator.finish({DATABASE: lines(range(1000))})
 
     def test_silent_damage_that_entropy_show_finds_reaches_the_status(self):
         _, second = self.begin(2, QUICK)
@@ -182,6 +192,8 @@ class Findings(job_kit.JobCase):
 
     def test_handoff_that_a_running_node_refuses_is_a_warning(self):
         full, sender = self.begin(2, QUICK, small_disks=1)
+        operator = Operator(self.cluster)
+        operator.back_up()
         wait_verified(self.cluster)
         disk_kit.fill(full)
         sender.write(DATABASE, lines(range(1000, 9000)), consistency="one")
@@ -190,6 +202,7 @@ class Findings(job_kit.JobCase):
         disk_kit.restart(full, lambda: disk_kit.free(full))
         wait_verified(self.cluster, 60)
         self.assert_only_on([full, sender], range(9000))
+        operator.finish({DATABASE: lines(range(9000))})
 
     def test_a_frozen_node_is_a_warning_and_leaves_no_finding(self):
         first, second = self.begin(2, QUICK)
