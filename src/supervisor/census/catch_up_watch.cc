@@ -34,15 +34,18 @@ bool OwnsKeptShard(const model::Cluster& cluster, ShardId id, NodeId node) {
 }
 
 void AddShardsBehindFromFaults(const CensusReport& report, DataNodeReport& node) {
+  std::set<ShardId> shards;
   if (const WriteFault* fault = node.write_fault()) {
-    node.behind.insert(fault->shards.begin(), fault->shards.end());
+    shards.insert(fault->shards.begin(), fault->shards.end());
   }
   for (const DataNodeReport& sender : report.nodes) {
     if (!sender.activity || !sender.activity->stalled.contains(node.node.id)) continue;
     for (const auto& [target, shard] : sender.activity->pending) {
-      if (target == node.node.id) node.behind.insert(shard);
+      if (target == node.node.id) shards.insert(shard);
     }
   }
+  node.behind.insert(shards.begin(), shards.end());
+  if (node.backlog) node.backlog->merge(shards);
 }
 
 bool CannotBeRead(const DataNodeReport& node) {
@@ -61,6 +64,16 @@ Duration TimeSinceReturn(const model::Absence& record, WallTime now) {
   return Duration(ClampedSum(now.unix_nanos, -record.returned_at));
 }
 
+/// The part of kCatchUpMax that had passed when the node left. A sender that was away throughout
+/// the absence has queued nothing in it, so its debt is left from an earlier one.
+Duration TimeAlreadyWaited(const model::Absence& record, const model::Absence& sender) {
+  const bool has_stayed_away =
+      sender.is_away() || (!record.is_away() && sender.returned_at > record.returned_at);
+  if (!has_stayed_away) return {};
+  return std::clamp<Duration>(Duration(ClampedSum(record.left_at, -sender.left_at)), {},
+                              kCatchUpMax);
+}
+
 }  // namespace
 
 bool IsHeldForCatchUp(const DataNodeReport& node, Instant now) {
@@ -68,15 +81,22 @@ bool IsHeldForCatchUp(const DataNodeReport& node, Instant now) {
          (node.owed_since ? node.owed_since : node.presence.returned_at) > now - kCatchUpMax;
 }
 
-bool IsHeldForCatchUp(const model::Absence& record, WallTime now) {
-  return !record.debts.empty() &&
-         (record.is_away() || std::chrono::abs(TimeSinceReturn(record, now)) < kCatchUpMax);
+bool IsHeldForCatchUp(const model::Absence& record, const model::Observations& noted,
+                      WallTime now) {
+  return std::ranges::any_of(record.debts, [&](const model::Debt& debt) {
+    const Duration age =
+        record.is_away() ? Duration() : std::chrono::abs(TimeSinceReturn(record, now));
+    return age < kCatchUpMax - TimeAlreadyWaited(record, noted.AbsenceOf(debt.sender));
+  });
+}
+
+bool Covers(const model::Debt& debt, ShardId shard) {
+  return debt.shards.empty() || std::ranges::binary_search(debt.shards, shard);
 }
 
 bool IsOwed(const model::Absence& record, ShardId shard) {
-  return std::ranges::any_of(record.debts, [&](const model::Debt& debt) {
-    return debt.shards.empty() || std::ranges::binary_search(debt.shards, shard);
-  });
+  return std::ranges::any_of(record.debts,
+                             [&](const model::Debt& debt) { return Covers(debt, shard); });
 }
 
 bool HasUnrecordableReturn(const CensusReport& report, const DataNodeReport& node) {
@@ -116,8 +136,25 @@ class CatchUpWatch::Review {
     for (model::Debt& debt : std::exchange(record_.debts, {})) {
       if (!Settle(debt)) record_.debts.push_back(std::move(debt));
     }
-    if (node_.state != DataNodeState::kDown && !node_.is_detached) Describe();
     if (IsCommitDue()) report_.absences.push_back(record_);
+  }
+
+  /// Call it after Run() for all nodes, because it reads the accounts of the senders.
+  void Describe(const std::map<NodeId, Account>& accounts) {
+    if (node_.state == DataNodeState::kDown || node_.is_detached) return;
+    if (HasReading(node_) || CannotBeRead(node_)) account_.awaits_own_reading = false;
+    const bool is_flapping = IsFlapping() && !committed_.debts.empty();
+    node_.awaits_queues = account_.awaits_own_reading || is_flapping;
+    if (!node_.awaits_queues && !record_.is_away()) node_.backlog = FindBacklog(accounts);
+    Duration waited = node_.awaits_queues || record_.debts.empty() ? Duration() : kCatchUpMax;
+    for (const model::Debt& debt : record_.debts) {
+      node_.awaits_queues = node_.awaits_queues || debt.shards.empty();
+      node_.behind.insert(debt.shards.begin(), debt.shards.end());
+      waited = std::min(waited, TimeAlreadyWaited(record_, accounts.at(debt.sender).record));
+    }
+    node_.is_catching_up = node_.awaits_queues || !node_.behind.empty();
+    node_.owed_since = (record_.is_away() ? report_.taken_at : account_.held_since) - waited;
+    if (is_flapping) node_.owed_since = account_.flaps_since;
   }
 
  private:
@@ -165,6 +202,7 @@ class CatchUpWatch::Review {
     // Followers tell two absences apart by this time.
     record_ = {id_, WallNow() + (WallNow() == record_.left_at ? 1 : 0), 0, 0, record_.debts};
     account_.backlogs.clear();
+    account_.silent.clear();
     account_.guessed.clear();
   }
 
@@ -253,7 +291,7 @@ class CatchUpWatch::Review {
     for (const auto& [shard, goal] : backlog.goals) {
       const datanode::Deliveries* queue = FindNonEmptyQueue(sender, id_, shard);
       if (queue != nullptr && queue->bytes_read < goal && OwnsKeptShard(cluster_, shard, id_) &&
-          (debt.shards.empty() || std::ranges::binary_search(debt.shards, shard))) {
+          Covers(debt, shard)) {
         owed.push_back(shard);
       }
     }
@@ -287,7 +325,7 @@ class CatchUpWatch::Review {
     std::vector<ShardId> shards;
     ForEachKeptShard(cluster_, [&](const auto&, const auto&, const model::Shard& shard) {
       if (shard.owners.size() < 2 || !shard.owners.Contains(id_)) return;
-      if (!debt.shards.empty() && !std::ranges::binary_search(debt.shards, shard.id)) return;
+      if (!Covers(debt, shard.id)) return;
       const auto repair = repairs.find(shard.id);
       const bool is_repaired =
           repair != repairs.end() && repair->second->started_at > record_.returned_at;
@@ -327,17 +365,22 @@ class CatchUpWatch::Review {
            std::ranges::all_of(record_.debts, is_named);
   }
 
-  void Describe() {
-    if (HasReading(node_) || CannotBeRead(node_)) account_.awaits_own_reading = false;
-    const bool is_flapping = IsFlapping() && !committed_.debts.empty();
-    node_.awaits_queues = account_.awaits_own_reading || is_flapping;
+  /// A sender stays silent until it has been read, and is never silent afterwards. So neither a
+  /// failed reading nor the sender's return moves the clients.
+  std::optional<std::set<ShardId>> FindBacklog(const std::map<NodeId, Account>& accounts) {
+    std::set<ShardId> shards;
+    bool awaits_reading = false;
     for (const model::Debt& debt : record_.debts) {
-      node_.awaits_queues = node_.awaits_queues || debt.shards.empty();
-      node_.behind.insert(debt.shards.begin(), debt.shards.end());
+      const DataNodeReport& sender = *report_.Find(debt.sender);
+      if (accounts.at(debt.sender).record.is_away() || CannotBeRead(sender)) {
+        account_.silent.insert(debt.sender);
+      }
+      const bool is_silent = account_.silent.contains(debt.sender) || !sender.last_contact;
+      if (is_silent && !account_.backlogs.contains(debt.sender)) continue;
+      awaits_reading = awaits_reading || debt.shards.empty();
+      shards.insert(debt.shards.begin(), debt.shards.end());
     }
-    node_.is_catching_up = node_.awaits_queues || !node_.behind.empty();
-    node_.owed_since = record_.is_away() ? report_.taken_at : account_.held_since;
-    if (is_flapping) node_.owed_since = account_.flaps_since;
+    return awaits_reading ? std::nullopt : std::optional(std::move(shards));
   }
 
   [[nodiscard]] bool IsCommitDue() const {
@@ -369,9 +412,14 @@ class CatchUpWatch::Review {
 
 void CatchUpWatch::Fill(CensusReport* report, const AbsenceSightings& sightings) {
   std::erase_if(accounts_, [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
+  std::vector<Review> reviews;
+  reviews.reserve(report->nodes.size());
   for (DataNodeReport& node : report->nodes) {
     const auto [account, is_new] = accounts_.try_emplace(node.node.id);
-    Review(*report, node, sightings.Of(node.node.id), account->second).Run(is_new);
+    reviews.emplace_back(*report, node, sightings.Of(node.node.id), account->second).Run(is_new);
+  }
+  for (Review& review : reviews) review.Describe(accounts_);
+  for (DataNodeReport& node : report->nodes) {
     if (node.state != DataNodeState::kDown) AddShardsBehindFromFaults(*report, node);
   }
 }

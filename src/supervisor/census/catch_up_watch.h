@@ -18,13 +18,15 @@
 #include <vector>
 
 #include "model/conditions/absence.h"
+#include "model/conditions/observations.h"
 #include "supervisor/census/absence_sightings.h"
 #include "supervisor/census/census_report.h"
 
 namespace almanac::supervisor {
 
 /// After this time, a node that is still catching up gets clients again, so that a rolling restart
-/// cannot wait forever. The status continues to warn about the node.
+/// cannot wait forever. The status continues to warn about the node. The time for which a sender
+/// had already been away when the node left counts too, so a restart does not renew the wait.
 inline constexpr std::chrono::minutes kCatchUpMax{10};
 /// A node that leaves again within this time of its return is flapping. After kFlapsRecorded such
 /// absences in a row, its record stays "away", and it counts as catching up, until it has been back
@@ -32,11 +34,14 @@ inline constexpr std::chrono::minutes kCatchUpMax{10};
 inline constexpr std::chrono::seconds kSteadyAfter{5};
 inline constexpr int kFlapsRecorded = 3;
 
-/// Returns whether the node is catching up and returned less than kCatchUpMax ago.
+/// Returns whether the node is catching up, and kCatchUpMax has not passed.
 [[nodiscard]] bool IsHeldForCatchUp(const DataNodeReport& node, Instant now);
-/// The same by the record alone. It also holds while the node is away.
-[[nodiscard]] bool IsHeldForCatchUp(const model::Absence& record, WallTime now);
-/// Whether a sender may still hold points of that shard.
+/// The same by the records alone; `noted` has those of the senders. It also holds while the node is
+/// away.
+[[nodiscard]] bool IsHeldForCatchUp(const model::Absence& record, const model::Observations& noted,
+                                    WallTime now);
+/// Whether the debt's sender, or any sender, may still hold points of that shard.
+[[nodiscard]] bool Covers(const model::Debt& debt, ShardId shard);
 [[nodiscard]] bool IsOwed(const model::Absence& record, ShardId shard);
 /// Whether the node returned lately under another leader, which could not record what it was owed.
 /// The leader then takes any queue for it for a debt.
@@ -49,8 +54,8 @@ inline constexpr int kFlapsRecorded = 3;
 /// Thread-compatible. The leader keeps one for its term, and a follower uses one for each report.
 class CatchUpWatch {
  public:
-  /// Sets the report's `absences`, and `is_catching_up`, `awaits_queues`, `behind`, `owed_since`
-  /// and `silent_senders` of each node. It may add to `missed_writes`.
+  /// Sets the report's `absences`, and `is_catching_up`, `awaits_queues`, `behind`, `backlog`,
+  /// `owed_since` and `silent_senders` of each node. It may add to `missed_writes`.
   void Fill(CensusReport* report, const AbsenceSightings& sightings);
 
  private:
@@ -72,6 +77,7 @@ class CatchUpWatch {
     int flaps = 0;
     Instant flaps_since{};
     std::map<NodeId, HandoffBacklog> backlogs{};  ///< By sender.
+    std::set<NodeId> silent{};  ///< The senders that have been away or unreadable since the return.
     std::set<NodeId> guessed{};  ///< The senders to read because of HasUnrecordableReturn().
   };
   class Review;

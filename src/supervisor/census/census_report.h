@@ -135,10 +135,14 @@ struct DataNodeReport {
   /// On the leader: its gateway runs, but asks for no verdict, so it also serves reads that lack
   /// points.
   bool is_gateway_silent = false;
-  /// When it returned according to the record of absences, which may be before this server started.
+  /// From when kCatchUpMax counts: its return according to the record of absences, or earlier if it
+  /// only waits for senders that had left before it.
   std::optional<Instant> owed_since{};
   /// The TCP addresses of the nodes that may hold handoff for it, and cannot be read.
   std::vector<std::string> silent_senders{};
+  /// `behind`, without the shards that only *silent* senders may owe: those that have been away or
+  /// unreadable, and have not been read since its return. Unset while other readings are awaited.
+  std::optional<std::set<ShardId>> backlog{};
 
   /// Whether the last attempt to list its shards has succeeded, and no later one is overdue.
   [[nodiscard]] bool is_listed() const {

@@ -137,6 +137,32 @@ const model::Absence& Judge::BindingAbsence(NodeId id) const {
   return AbsenceIn(cluster(), awaits_commit || HasNewerAbsence(id) ? id : NodeId());
 }
 
+bool Judge::IsHeldByRecord(NodeId id) const {
+  return IsHeldForCatchUp(BindingAbsence(id), model::ObservationsOf(cluster()), now());
+}
+
+bool Judge::IsOwedOnlyBySilentSenders(NodeId id) const {
+  if (HasNewerAbsence(id)) {
+    const model::Absence& record = AbsenceIn(cluster(), id);
+    return !record.is_away() && std::ranges::all_of(record.debts, [&](const model::Debt& debt) {
+      return AbsenceIn(cluster(), debt.sender).is_away();
+    });
+  }
+  const DataNodeReport* node = census().Find(id);
+  return node != nullptr && node->backlog && node->backlog->empty();
+}
+
+bool Judge::IsOwedOnlyBySilentSenders(NodeId id, const JudgedShard& shard) const {
+  const auto is_of_running_owner = [&](const model::Debt& debt) {
+    const JudgedCopy* copy = shard.Find(debt.sender);
+    return copy != nullptr && !copy->conditions.Has(kDown) && Covers(debt, shard.id);
+  };
+  if (std::ranges::any_of(AbsenceIn(cluster(), id).debts, is_of_running_owner)) return false;
+  const DataNodeReport* node = census().Find(id);
+  if (node == nullptr || HasNewerAbsence(id)) return IsOwedOnlyBySilentSenders(id);
+  return node->backlog && !node->backlog->contains(shard.id);
+}
+
 Conditions Judge::DeriveNodeConditions(const DataNodeReport& node) const {
   const Instant instant = census().taken_at;
   Conditions is = MarksOf(node.node.id);
@@ -153,7 +179,7 @@ Conditions Judge::DeriveNodeConditions(const DataNodeReport& node) const {
   if (node.is_catching_up && !HasNewerAbsence(node.node.id)) {
     is.Set(IsHeldForCatchUp(node, instant) ? kCatchingUp : kOverdue);
   }
-  if (IsHeldForCatchUp(BindingAbsence(node.node.id), now())) is.Set(kCatchingUp);
+  if (IsHeldByRecord(node.node.id)) is.Set(kCatchingUp);
   if (const WriteFault* fault = node.write_fault()) {
     // kTimeout and the causes after it are failures to reach another owner.
     is.Set(fault->cause < WriteFailure::kTimeout ? kWritesFailing : kWritesBlocked);
@@ -205,7 +231,7 @@ Conditions Judge::OfNode(NodeId id) const {
   const DataNodeReport* node = census().Find(id);
   Conditions is = node == nullptr ? MarksOf(id).With({kUnlisted})
                                   : nodes_[static_cast<std::size_t>(node - census().nodes.data())];
-  if (node == nullptr) is.Set(kCatchingUp, IsHeldForCatchUp(BindingAbsence(id), now()));
+  if (node == nullptr) is.Set(kCatchingUp, IsHeldByRecord(id));
   is.Set(kRefilling, CountShardsToRefill(id) > 0);
   is.Set(kDamaged, census().shards && census().shards->damaged.contains(id));
   is.Set(kLagging, Joining().contains(id));

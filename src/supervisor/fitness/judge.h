@@ -85,6 +85,13 @@ class Judge {
   /// of a repair records, for which it reads the tasks of all jobs once.
   [[nodiscard]] JudgedShard OfShardToDrop(const model::Shard& shard) const;
 
+  /// Whether the node is known to lack no handoff, except any that silent senders hold (see
+  /// DataNodeReport::backlog).
+  [[nodiscard]] bool IsOwedOnlyBySilentSenders(NodeId id) const;
+  /// The same for its copy of one shard. It is false if such a sender is a running owner, whose
+  /// copy may be the better one.
+  [[nodiscard]] bool IsOwedOnlyBySilentSenders(NodeId id, const JudgedShard& shard) const;
+
   /// The number of shards that the node lacks until they are refilled.
   [[nodiscard]] std::size_t CountShardsToRefill(NodeId id) const;
   /// By node. It is as new as the metadata, so a join counts at once.
@@ -101,6 +108,7 @@ class Judge {
   /// if it is newer, and also until the leader has committed its own change. Otherwise the next
   /// leader could bar a node that this one has called fit.
   [[nodiscard]] const model::Absence& BindingAbsence(NodeId id) const;
+  [[nodiscard]] bool IsHeldByRecord(NodeId id) const;
   [[nodiscard]] Conditions DeriveNodeConditions(const DataNodeReport& node) const;
   void AddListings(const model::Shard& shard, JudgedShard* judged) const;
   void AddDisks(JudgedShard* judged) const;

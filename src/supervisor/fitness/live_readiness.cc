@@ -38,16 +38,23 @@ Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence,
   }
   const Judge judge(evidence);
   const model::Observations& noted = model::ObservationsOf(evidence.cluster);
-  const auto is_owed = [&](NodeId id) {
-    // The leader may have died before it could record an absence that this server has seen.
+  // The leader may have died before it could record an absence that this server has seen.
+  const auto has_just_been_away = [&](NodeId id) {
     const DataNodeReport* node = evidence.census.Find(id);
-    return IsHeldForCatchUp(noted.AbsenceOf(id), evidence.now) ||
-           judge.OfNode(id).Has(Condition::kCatchingUp) ||
-           (node != nullptr && census.AbsenceSince(*node) >= Certainty::kSuspected);
+    return node != nullptr && census.AbsenceSince(*node) >= Certainty::kSuspected;
+  };
+  const auto is_owed = [&](NodeId id) {
+    return IsHeldForCatchUp(noted.AbsenceOf(id), noted, evidence.now) ||
+           judge.OfNode(id).Has(Condition::kCatchingUp) || has_just_been_away(id);
+  };
+  const auto may_be_complete = [&](NodeId id) {
+    return judge.IsOwedOnlyBySilentSenders(id) && !has_just_been_away(id);
   };
   const auto can_take_clients = [&](const DataNodeReport& other) {
     const NodeId id = other.node.id;
-    return other.last_contact && !is_owed(id) && IsFit(judge.OfNode(id), Purpose::kClients);
+    return other.last_contact &&
+           (!is_owed(id) || (may_be_complete(id) && !may_be_complete(asked))) &&
+           IsFit(judge.OfNode(id).Without({Condition::kCatchingUp}), Purpose::kClients);
   };
   if (!is_owed(asked) || std::ranges::none_of(evidence.census.nodes, can_take_clients)) return {};
   const bool is_down = judge.OfNode(asked).Has(Condition::kDown);

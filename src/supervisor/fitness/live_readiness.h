@@ -21,7 +21,8 @@ namespace almanac::supervisor::fitness {
 inline constexpr std::chrono::seconds kRefusalWithoutLeaderMax{10};
 
 /// The answer of a server that has got none from a leader. It refuses only a node that is owed
-/// handoff, and only while it reaches another node that is not barred.
+/// handoff, and only while it reaches another node that is not barred, or that unlike this one is
+/// owed only by silent senders.
 [[nodiscard]] Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence,
                                                NodeId asked, Instant now);
 

@@ -108,7 +108,10 @@ Readiness DecideReadiness(std::vector<ReadinessFacts> nodes, NodeId asked) {
   const auto best = std::ranges::min_element(nodes, {}, [](const ReadinessFacts& node) {
     const Condition bar =
         FindBarringCondition(node.conditions, Purpose::kClients).value_or(kFirstCopyCondition);
-    return std::tuple(-static_cast<int>(bar), node.lacking, node.node);
+    // A silent sender may hold nothing, whereas any other debt stands for missing points.
+    const bool may_be_complete =
+        bar == Condition::kCatchingUp && node.is_owed_only_by_silent_senders;
+    return std::tuple(-static_cast<int>(bar), node.lacking, !may_be_complete, node.node);
   });
   // Keep every node ready if all seem down, because the leader's own network may be at fault, and
   // also if the cluster has no data node yet.
@@ -124,6 +127,7 @@ Readiness ReadinessOf(const Judge& judge, NodeId asked) {
   std::vector<ReadinessFacts> nodes;
   for (const model::Node& node : judge.cluster().public_state().data_nodes->nodes) {
     nodes.push_back({node.id, judge.OfNode(node.id), judge.CountShardsToRefill(node.id)});
+    nodes.back().is_owed_only_by_silent_senders = judge.IsOwedOnlyBySilentSenders(node.id);
     if (nodes.back().conditions.Has(Condition::kDamaged)) {
       nodes.back().substitutes = judge.census().shards->damaged.at(node.id);
     }

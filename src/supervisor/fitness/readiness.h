@@ -41,6 +41,7 @@ struct ReadinessFacts {
   std::set<NodeId> substitutes{};  ///< See ShardTally::damaged.
   LogIndex lags_since{};           ///< See JoiningCopies.
   std::set<NodeId> donors{};       ///< The owners with a fit copy of a shard that it is joining.
+  bool is_owed_only_by_silent_senders = false;
 };
 
 /// `nodes` are all data nodes of the cluster. `asked` need not be one of them.

@@ -23,16 +23,22 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
     if (shard.owners.size() < 2) return;
     const fitness::JudgedShard judged = judge.OfShard(shard);
     bool accepts_next_best = false;
+    bool accepts_silent_senders = false;
     const auto is_fit = [&](const fitness::JudgedCopy& copy) {
       fitness::Conditions conditions = copy.conditions;
       if (accepts_next_best || was_served(copy.id(), shard.id)) {
         conditions.Set(fitness::Condition::kCatchingUp, false);
+      }
+      if (accepts_silent_senders && judge.IsOwedOnlyBySilentSenders(copy.id(), judged)) {
+        conditions.Set(fitness::Condition::kBehind, false);
       }
       return IsFit(conditions, fitness::Purpose::kRead) && !restarted.contains(copy.id()) &&
              (accepts_next_best || !unchecked.contains(copy.id()));
     };
     // The next best owners are unchecked, or wait only for the handoff of other shards.
     accepts_next_best = std::ranges::none_of(judged.copies, is_fit);
+    // After them come the owners that lack points only if a silent sender holds any.
+    accepts_silent_senders = accepts_next_best && std::ranges::none_of(judged.copies, is_fit);
     const auto fit_count = std::ranges::count_if(judged.copies, is_fit);
     for (const fitness::JudgedCopy& copy : judged.copies) {
       if (fit_count == (is_fit(copy) ? 1 : 0)) continue;
