@@ -21,11 +21,13 @@ DangerousCommand ServerRemoval(const std::string& http_address, const std::strin
 DangerousCommand DataNodeRemoval(const supervisor::CensusReport& census,
                                  const supervisor::DataNodeReport& node) {
   const supervisor::ShardTally& tally = *census.shards;
-  const auto stranded = static_cast<std::size_t>(
-      std::ranges::count_if(tally.faults, [&](const supervisor::ShardFault& fault) {
-        return fault.standing.health == supervisor::ShardHealth::kUnavailable &&
-               std::ranges::count(fault.standing.down, node.node.id) > 0;
-      }));
+  std::size_t stranded = 0;
+  std::size_t owed = 0;  // Another owner runs, and may lack the newest points.
+  for (const supervisor::ShardFault& fault : tally.faults) {
+    const supervisor::ShardStanding& shard = fault.standing;
+    if (!shard.replicas.empty() || std::ranges::count(shard.down, node.node.id) == 0) continue;
+    ++(shard.behind.empty() ? stranded : owed);
+  }
   // The list of faults is bounded, and holds the ownerless and unavailable shards first.
   const bool is_exact = tally.ownerless + tally.unavailable <= tally.faults.size();
   std::string loss = "gives up " + node.node.tcp_address;
@@ -33,6 +35,11 @@ DangerousCommand DataNodeRemoval(const supervisor::CensusReport& census,
     loss += std::string(" and the points of ") + (is_exact ? "" : "at least ") +
             FormatCount(stranded, "shard") + (stranded == 1 ? " that has" : " that have") +
             " no other readable replica";
+    if (owed > 0) loss += ", and any writes to the other shards that it has not delivered yet";
+  } else if (owed > 0) {
+    loss +=
+        " and any writes that it has not delivered yet, of which it may hold the only copy; "
+        "the other owners of its shards keep the points that they have";
   } else {
     loss += " and any points that it has not delivered yet; each of its shards has another replica";
   }

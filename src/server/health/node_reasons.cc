@@ -16,6 +16,7 @@
 #include "model/conditions/disks.h"
 #include "model/conditions/observations.h"
 #include "server/health/capacity_reason.h"
+#include "server/health/catch_up_reason.h"
 #include "server/health/losses.h"
 #include "supervisor/census/catch_up_watch.h"
 #include "supervisor/census/copy_review.h"
@@ -77,12 +78,18 @@ HealthReason HungNodeReason(const supervisor::CensusReport& census,
 
 /// Returns false if `heal` has nothing to copy from other nodes in place of this down node's
 /// replicas: they were replaced already, or each of its shards has points and no readable replica.
+/// A copy that is behind can be copied too, if a running node does not own it yet.
 bool CanHealReplace(const supervisor::CensusReport& census,
                     const supervisor::DataNodeReport& node) {
   if (node.shard_count == 0) return false;
+  const auto running = std::ranges::count_if(census.nodes, [](const auto& each) {
+    return each.state != supervisor::DataNodeState::kDown;
+  });
   const auto stranded =
       std::ranges::count_if(census.shards->faults, [&](const supervisor::ShardFault& fault) {
-        return fault.standing.health == supervisor::ShardHealth::kUnavailable &&
+        return (fault.standing.health == supervisor::ShardHealth::kUnavailable ||
+                (fault.standing.replicas.empty() &&
+                 std::ssize(fault.standing.behind) == running)) &&
                std::ranges::count(fault.standing.down, node.node.id) > 0 &&
                supervisor::HasHadPoints(*census.cluster, fault.shard);
       });
@@ -142,34 +149,16 @@ void AddListing(const ClusterFacts& facts, const supervisor::DataNodeReport& nod
                 .advice = "wait a few seconds; if this persists, check its load and its TCP port"});
 }
 
-void AddReturn(const supervisor::DataNodeReport& node, supervisor::fitness::Conditions is,
+void AddReturn(const supervisor::fitness::Judge& judge, const supervisor::DataNodeReport& node,
                NodeReasonList* out) {
-  if (is.Has(kDetached)) {
+  if (judge.OfNode(node.node.id).Has(kDetached)) {
     out->Add(node.node.id,
              {.code = "data-node-detached",
               .text = DataNodeName(node) + " has lost its list of meta servers, and rejects writes",
               .advice = "add it again; it keeps its id",
               .commands = {"influxd-ctl add-data " + ShellWord(node.node.tcp_address)}});
   }
-  if (!is.HasAny({kStarting, kCatchingUp, kOverdue})) return;
-  if (is.Has(kMaintenance) && !is.Has(kOverdue)) return;
-  std::string lack =
-      "hinted handoff for " + FormatCount(node.behind.size(), "shard") + " has not arrived yet";
-  std::string advice = "check the log and the disk of this node, and start the nodes that are down";
-  if (is.Has(kStarting) || node.awaits_queues || node.behind.empty()) {
-    lack = "the leader has not yet checked what it has missed";
-  } else if (!node.silent_senders.empty()) {
-    lack = "hinted handoff for " + FormatCount(node.behind.size(), "shard") +
-           " may still wait on " + FormatList(node.silent_senders) +
-           ", whose queues cannot be read";
-    advice = "bring that sender back, or remove it if it is lost; if it owns none of " +
-             NameList("shard", node.behind, 5) + ", `influxd-ctl entropy repair SHARD` helps too";
-  }
-  out->Add(node.node.id,
-           {.code = "data-node-catching-up",
-            .text = DataNodeName(node) + " has restarted or returned, and " + lack +
-                    (is.Has(kOverdue) ? "; it gets clients again nevertheless" : ""),
-            .advice = "wait before you stop another data node; if this lasts, " + advice});
+  if (auto reason = CatchUpReason(judge, node)) out->Add(node.node.id, std::move(*reason));
 }
 
 /// Reports a node that has lost its write-ahead logs, until its copies are compared or repaired.
@@ -371,7 +360,7 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
   for (const supervisor::DataNodeReport& node : census.nodes) {
     const supervisor::fitness::Conditions is = judge.OfNode(node.node.id);
     AddListing(facts, node, is, is_leader, &list);
-    AddReturn(node, is, &list);
+    AddReturn(judge, node, &list);
     if (is.Has(kDamaged) && !is.Has(kDown) && ReadinessOf(judge, node.node.id).gets_clients()) {
       list.Add(node.node.id,
                {.code = "data-node-damaged",

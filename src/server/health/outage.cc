@@ -68,7 +68,17 @@ const char* ImpactOnClients(const supervisor::CensusReport& census, bool may_nod
     return node.state == supervisor::DataNodeState::kDown;
   };
   if (std::ranges::all_of(census.nodes, is_down)) return "no data node is left to serve clients";
-  if (census.shards->fewest_replicas == 0U) {
+  const supervisor::ShardTally& tally = *census.shards;
+  if (tally.fewest_replicas == 0U) {
+    const auto awaits_sender = [](const supervisor::DataNodeReport& node) {
+      return !node.silent_senders.empty();
+    };
+    const std::size_t other_faults = tally.unavailable + tally.ownerless + tally.incomplete +
+                                     tally.unindexed + tally.incomparable + tally.stranded.size();
+    if (other_faults == 0 && std::ranges::any_of(census.nodes, awaits_sender)) {
+      return "clients of the other data nodes can still query every shard, but the newest writes "
+             "may wait on a node that is down, and queries miss those";
+    }
     return "some shards have no complete replica left, so queries can fail or miss points, and "
            "writes to those shards can fail";
   }

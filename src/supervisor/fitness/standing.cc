@@ -128,7 +128,7 @@ bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
     return x.node.id == y.node.id && x.listing == y.listing && x.state == y.state &&
            x.is_hung == y.is_hung && x.problem.empty() == y.problem.empty() &&
            x.unowned == y.unowned && x.is_starting == y.is_starting &&
-           x.awaits_queues == y.awaits_queues && x.behind == y.behind &&
+           x.awaits_queues == y.awaits_queues && x.behind == y.behind && x.backlog == y.backlog &&
            x.is_in_maintenance == y.is_in_maintenance && x.is_detached == y.is_detached;
   };
   const bool has_same_review = a.review && b.review ? a.review->changes == b.review->changes &&
@@ -162,9 +162,14 @@ ShardStanding Classify(const Judge& judge, const model::Shard& shard, std::uint3
     }
   }
   if (out.is_replicated) ApplyVerdict(judge, shard, judged.is_written, &out);
-  // Partial copies still make a shard available, unless an owner that is down may have the rest.
+  // Partial copies still make a shard available, unless an owner that is down may have the rest. A
+  // copy that only silent senders may owe anything is not known to be partial.
+  const bool may_be_whole = std::ranges::any_of(judged.copies, [&](const JudgedCopy& copy) {
+    return IsBarredOnlyBy(copy.conditions, Purpose::kReplica, kBehind) &&
+           judge.IsOwedOnlyBySilentSenders(copy.id(), judged);
+  });
   const bool has_partial = !out.incomplete.empty() || !out.behind.empty() || !out.unindexed.empty();
-  if (out.replicas.empty() && (!has_partial || !out.down.empty())) {
+  if (out.replicas.empty() && !may_be_whole && (!has_partial || !out.down.empty())) {
     out.health = judged.copies.empty() ? ShardHealth::kOwnerless : ShardHealth::kUnavailable;
   } else if (out.replicas.size() < out.wanted || has_partial || !out.displaced.empty()) {
     out.health = ShardHealth::kUnderReplicated;

@@ -3,6 +3,7 @@
 #include "supervisor/jobs/orders/holdings.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/text/lists.h"
@@ -43,6 +44,10 @@ class Surveyor {
     }
     judged.RemoveCopiesOn(node_);
     if (judged.copies.empty()) unshared_.push_back(shard.id);
+    if (listed_ == nullptr && DoesStandInAwaitNode(judged)) {
+      undelivered_.push_back(shard.id);
+      return out_.doubtful.push_back(shard.id);
+    }
     // The copy of a running node is merged into the others, so they need not be complete.
     const bool is_covered = dependent_shards_.Check(
         judged, is_listed ? fitness::Purpose::kRemovalHeir : fitness::Purpose::kStandIn);
@@ -60,7 +65,8 @@ class Surveyor {
   }
 
   [[nodiscard]] Holdings Finish() && {
-    for (auto* shards : {&unshared_, &out_.last_copies, &out_.doubtful, &out_.strays}) {
+    for (auto* shards :
+         {&unshared_, &undelivered_, &out_.last_copies, &out_.doubtful, &out_.strays}) {
       std::ranges::sort(*shards);
     }
     out_.refusal = listed_ != nullptr ? RefusalIfRunning() : RefusalIfDown();
@@ -74,6 +80,20 @@ class Surveyor {
       return IsFit(copy.conditions, fitness::Purpose::kSource) &&
              judge_.census().BytesOf(copy.id(), shard.id) > 0U;
     });
+  }
+
+  /// Whether no other owner can stand in, but one could if the node delivered its handoff. The
+  /// table's advice, to wait for that, would never end.
+  [[nodiscard]] bool DoesStandInAwaitNode(const fitness::JudgedShard& shard) const {
+    using enum fitness::Condition;
+    bool is_awaited = false;
+    for (const fitness::JudgedCopy& copy : shard.copies) {
+      if (IsFit(copy.conditions, fitness::Purpose::kStandIn)) return false;
+      const auto others = copy.conditions.Without({kCatchingUp, kOverdue, kBehind, kQueued});
+      is_awaited = is_awaited || (IsFit(others, fitness::Purpose::kStandIn) && HasPoints(shard) &&
+                                  std::ranges::count(copy.node->silent_senders, node_.tcp_address));
+    }
+    return is_awaited;
   }
 
   void AddTask(ShardId shard, bool is_owner) {
@@ -106,9 +126,14 @@ class Surveyor {
     if (!unshared_.empty()) {
       text = subject + "holds the only copy of " + NameShards(unshared_) +
              ", which would be lost; start it, and run influxd-ctl drain " + node_.tcp_address;
+    } else if (text.empty() && !undelivered_.empty() &&
+               undelivered_.size() == out_.doubtful.size()) {
+      return RefusalOfSender(subject);
     } else if (text.empty() && !out_.doubtful.empty()) {
+      std::vector<ShardId> empty;
+      std::ranges::set_difference(out_.doubtful, undelivered_, std::back_inserter(empty));
       text =
-          subject + "may hold the only copy of " + NameShards(out_.doubtful) +
+          subject + "may hold the only copy of " + NameShards(empty) +
           ", of which the other owners have no points; start it, or replace its replicas with heal";
     }
     const bool may_be_lost = IsFit(judge_.OfNode(node_.id), fitness::Purpose::kGiveUp);
@@ -116,12 +141,28 @@ class Surveyor {
            (text.empty() || !may_be_lost ? "" : "; if it is lost, -force gives up its points");
   }
 
+  /// No other command ends the wait of the other owners, so this one is named even if the node may
+  /// only be restarting.
+  [[nodiscard]] std::string RefusalOfSender(const std::string& subject) const {
+    const auto is = judge_.OfNode(node_.id).Without({fitness::Condition::kJustDown});
+    std::string text = subject + "may hold the only copy of the newest writes to " +
+                       NameShards(undelivered_) +
+                       ", because it may have run while the other owners were away; start it";
+    if (IsFit(is, fitness::Purpose::kGiveUp)) {
+      text +=
+          "; only if it is lost, -force gives up those writes, and the other owners keep the "
+          "points that they have";
+    }
+    return text;
+  }
+
   const fitness::Judge& judge_;
   const model::Node& node_;
   const HeldShards* const listed_;
   fitness::DependentShards dependent_shards_;
-  std::vector<ShardId> unshared_;  ///< The shards without another owner.
-  std::string held_;               ///< Why one of the shards must not change now.
+  std::vector<ShardId> unshared_;     ///< The shards without another owner.
+  std::vector<ShardId> undelivered_;  ///< Those whose other owners wait for the node's handoff.
+  std::string held_;                  ///< Why one of the shards must not change now.
   Holdings out_;
 };
 
