@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "model/conditions/observations.h"
 #include "model/expiry.h"
 #include "model/jobs/move_tasks.h"
 #include "model/lookups.h"
@@ -30,6 +31,25 @@ QuerierState QuerierStateOf(supervisor::fitness::Conditions conditions, bool res
   }
   return IsFit(conditions, supervisor::fitness::Purpose::kService) ? QuerierState::kSound
                                                                    : QuerierState::kUnfit;
+}
+
+/// See QuerierNode::complete_since. A sender that is only unreadable may still queue new writes.
+std::optional<WallTime> CompleteSince(const supervisor::fitness::Judge& judge, NodeId id) {
+  using enum supervisor::fitness::Condition;
+  const model::Observations& noted = model::ObservationsOf(judge.cluster());
+  const model::Absence record = noted.AbsenceOf(id);
+  if (judge.OfNode(id).HasAny({kDown, kStarting, kRefilling}) || record.is_away() ||
+      record.debts.empty() || !judge.IsOwedOnlyBySilentSenders(id) ||
+      std::ranges::count(judge.census().absences, id, &model::Absence::node) > 0) {
+    return std::nullopt;
+  }
+  WallTime since{record.returned_at};
+  for (const model::Debt& debt : record.debts) {
+    const model::Absence sender = noted.AbsenceOf(debt.sender);
+    if (!sender.is_away() || !judge.OfNode(debt.sender).Has(kDown)) return std::nullopt;
+    since.unix_nanos = std::max(since.unix_nanos, sender.left_at);
+  }
+  return since;
 }
 
 /// An owner reads its own copy. Any other node reads that of any owner that responds.
@@ -144,6 +164,18 @@ WallTime QuerierFacts::FirstResultAfter(WallTime last_run) const {
   return first;
 }
 
+WallTime QuerierFacts::OldestPointRead(std::optional<WallTime> last_run, WallTime now) const {
+  std::int64_t oldest = now.unix_nanos;
+  for (const model::QueryReach& query : queries) {
+    if (!last_run && !query.computes_at_first_run()) continue;
+    const std::int64_t span = std::max({query.resample_for, query.resample_every, query.interval});
+    const std::int64_t first =
+        last_run ? query.FirstResultAfter(last_run->unix_nanos) : ClampedSum(now.unix_nanos, -span);
+    oldest = std::min(oldest, ClampedSum(first, -query.look_back));
+  }
+  return {oldest};
+}
+
 bool HasExpiringSources(const model::Cluster& cluster,
                         const std::vector<model::QueryReach>& queries,
                         const model::QueryRunner& runner, WallTime now) {
@@ -177,6 +209,7 @@ QuerierFacts GatherQuerierFacts(const supervisor::fitness::Judge& judge) {
         may_run && HasExpiringSources(cluster, facts.queries, *former, judge.now()),
         node.clock_error > Duration(),
         conditions.Has(supervisor::fitness::Condition::kDamaged)};
+    facts.nodes[id].complete_since = CompleteSince(judge, id);
   }
   if (lease != nullptr && model::WasRemoved(cluster.public_state(), lease->owner)) {
     facts.nodes[lease->owner] = {.state = QuerierState::kDown,

@@ -43,6 +43,9 @@ struct QuerierNode {
   bool is_damaged = false;  ///< Its queries miss the points of a copy that another owner has.
   /// Its next run may read a new owner's copy that lacks the newest points.
   bool reads_joining_copy = false;
+  /// Set if it is kReturning only because of senders that are away. It has all points that were
+  /// written after this time, by which it had returned and they had left.
+  std::optional<WallTime> complete_since{};
 
   [[nodiscard]] bool is_absent() const {
     return state == QuerierState::kDown || state == QuerierState::kHung;
@@ -71,6 +74,9 @@ struct QuerierFacts {
   [[nodiscard]] bool Resamples() const;
   /// The time of the oldest result that a node computes, if its previous run was at `last_run`.
   [[nodiscard]] WallTime FirstResultAfter(WallTime last_run) const;
+  /// The time of the oldest point that a run at `now` can read. Without `last_run`, it is the
+  /// node's first run.
+  [[nodiscard]] WallTime OldestPointRead(std::optional<WallTime> last_run, WallTime now) const;
 };
 
 /// The referenced objects must outlive the call.

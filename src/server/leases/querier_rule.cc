@@ -289,10 +289,15 @@ bool QuerierRule::MustPause(const QuerierSituation& at, std::set<NodeId> awaited
 
 std::set<NodeId> QuerierRule::FindHazardousNodes(const QuerierSituation& at, NodeId runner,
                                                  bool can_wait) const {
+  const Duration lag = std::min(at.facts.Of(runner).clock_offset, Duration());
+  const WallTime oldest = at.facts.OldestPointRead(
+      roster_.RememberedRun(at, runner), {ClampedSum(at.wall_now.unix_nanos, lag.count())});
   std::set<NodeId> hazards;
   for (const auto& [id, node] : at.facts.nodes) {
-    const bool is_returning =
-        node.state == QuerierState::kReturning || roster_.HasJustReturned(at, id);
+    const bool has_all_sources =
+        node.complete_since && node.complete_since->unix_nanos <= oldest.unix_nanos;
+    const bool is_returning = (node.state == QuerierState::kReturning && !has_all_sources) ||
+                              roster_.HasJustReturned(at, id);
     const bool may_return = node.is_in_maintenance || (absent_.contains(id) && !node.is_ready());
     const bool is_hazard =
         id == runner ? is_returning

@@ -14,7 +14,8 @@
 //
 // The *holder* is the node that has the lease. In a *handover*, a holder that is draining or in
 // maintenance passes the lease to a *successor*. In a *pause*, the holder keeps the lease, but its
-// requests are refused, because a run could read a node that lacks points.
+// requests are refused, because a run could read a node that lacks points. No pause is
+// needed for a run that reads only points which are newer than any that the node can lack.
 //
 // For example, a query computes one result per minute. A and B own all its shards, and each asks
 // every two seconds. B has never had the lease. A runs at 11:59:57, and then enters maintenance:

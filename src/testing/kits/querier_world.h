@@ -100,6 +100,15 @@ class QuerierWorld {
     nodes_[id].lacks_points = false;
     seen.state = QuerierState::kSound;
   }
+  /// The node restarts, and the points that it has missed stay on a sender that is down.
+  void ReturnWithoutSender(NodeId id) {
+    nodes_[id].asks = true;
+    nodes_[id].has_stopped = false;
+    nodes_[id].lacks_before = Interval() + 1;
+    facts.nodes[id] = {
+        QuerierState::kReturning, false, {now_, {now_, wall().unix_nanos, now_ + Duration(1)}}};
+    facts.nodes[id].complete_since = wall();
+  }
   void Reboot(NodeId id, Duration downtime) {
     Mark(id);
     Stop(id);
@@ -148,6 +157,7 @@ class QuerierWorld {
     bool lacks_points = false;
     bool has_stopped = false;
     std::optional<std::int64_t> last_interval{};
+    std::int64_t lacks_before = 0;  ///< It lacks points of the intervals before this one.
   };
   static constexpr std::int64_t kLeaseNanos = 60'000'000'000;
 
@@ -201,7 +211,7 @@ class QuerierWorld {
     const std::int64_t first =
         node->last_interval.value_or(Interval()) - (options_.resamples ? 5 : 0);
     for (std::int64_t at = first; at < Interval(); ++at) {
-      if (!is_wrong && at >= dropped_before_) {
+      if (!is_wrong && at >= std::max(dropped_before_, node->lacks_before)) {
         right_.insert(at);
       } else if (right_.erase(at) > 0) {
         ++overwritten;
