@@ -243,6 +243,7 @@ almanac_scenario(gateway_queries_test SCRIPT generated_queries_test TIMEOUT 2400
                  ARGS Healthy Faults --gateways)
 almanac_scenario(gateway_kills_test SCRIPT generated_queries_test TIMEOUT 2400 REAL all ARGS HundredKills --gateways)
 almanac_scenario(leader_changes_test TIMEOUT 1800 REAL release ARGS --gateways)
+almanac_scenario(site_outage_test TIMEOUT 1800 REAL release ARGS --gateways)
 almanac_scenario(gateway_reboot_test SCRIPT reboot_test TIMEOUT 3600 REAL release PROCESSORS 1
                  ARGS -k behind_gateways -k every_host --gateways)
 almanac_scenario(gateway_matrix_test SCRIPT matrix_test TIMEOUT 1200 REAL all PROCESSORS 1 ARGS --minutes 5 --gateways)
