@@ -124,6 +124,8 @@ class FinalMetadataCheck {
         return env_.nodes.client().CreateShard(address, shard.path);
       });
       if (created) continue;
+      // The owner has stopped during the backup, as for a maintenance.
+      if (created.error().code == ErrorCode::kUnavailable) shard.is_disturbed = true;
       shard.doubts.push_back("its owner " + env_.nodes.AddressOf(owner) +
                              " cannot open it: " + created.error().message);
     }

@@ -14,10 +14,11 @@
 
 #include "base/numbers.h"
 #include "base/os/waiting.h"
+#include "base/random.h"
 #include "ctl/backup/disturbed_shards.h"
 #include "ctl/jobs/job_client.h"
-#include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
+#include "model/jobs/backup_comparison.h"
 #include "model/jobs/shard_jobs.h"
 
 namespace almanac::ctl {
@@ -76,8 +77,10 @@ CommandResult CompareInOneJob(JobClient& client, std::span<backup::ShardWork* co
     ids += (ids.empty() ? "" : ",") + std::to_string(shard->path.id.value());
     largest = std::max(largest, backup::LargestCopyBytes(*shard));
   }
+  const std::string request =
+      std::string(model::kBackupRequestPrefix) + std::to_string(SystemRandom().Next());
   const JsonReply plan =
-      client.Post("/entropy/compare", WithRequestId({{"shards", ids}, {"limit", "0"}}));
+      client.Post("/entropy/compare", {{"shards", ids}, {"limit", "0"}, {"request", request}});
   if (!plan) return tl::unexpected(plan.error());
   const std::uint64_t job = http::JsonNumber(*plan, "job");
   if (job == 0) return {};
@@ -88,6 +91,10 @@ CommandResult CompareInOneJob(JobClient& client, std::span<backup::ShardWork* co
   }
   const JsonReply result = client.GetJob(job, "all", model::kTasksPerJobMax);
   if (!result) return tl::unexpected(result.error());
+  if (http::JsonText(*result, "state") == model::Name(model::JobState::kCancelled)) {
+    client.invocation().out() << "Job " << job << " was cancelled, so the backup saves every "
+                              << "replica of its remaining shards" << std::endl;
+  }
   for (const boost::json::object& task : http::JsonObjects(*result, "tasks")) {
     const auto shard = by_id.find(http::JsonNumber(task, "shard"));
     if (shard == by_id.end()) continue;

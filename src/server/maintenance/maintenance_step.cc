@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "model/conditions/maintenance.h"
+#include "model/jobs/backup_comparison.h"
 #include "server/maintenance/querier_wait.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/leadership_transfer.h"
@@ -70,10 +71,25 @@ class MaintenanceStep {
     }
     if (request_.is_dry_run || !outcome_.obstacles.empty()) return {};
     if (is_confirming && !request_.is_server) {
+      CancelBackupComparisons();
       RenewMarker();
       WarnOfFullDisk();
     }
     return is_confirming ? MoveLeadership() : Mark();
+  }
+
+  /// Such a job is no obstacle, because its backup can save every replica instead. A failure is
+  /// ignored: the job has ended meanwhile, or it waits for the node's return.
+  void CancelBackupComparisons() {
+    for (const model::Ref<model::ShardJob>& job : model::JobsOf(*cluster_).jobs) {
+      if (!model::IsBackupComparison(*job) || job->state == model::JobState::kCancelling ||
+          !JobNeedsNode(*cluster_, *job, request_.node)) {
+        continue;
+      }
+      static_cast<void>(store::ExecuteAndWait(
+          env_.store, clock_, model::SetJobState{job->id, model::JobState::kCancelling},
+          request_.origin));
+    }
   }
 
   /// Afterwards, a rollback to any earlier snapshot of the node's disk shows as an old disk.

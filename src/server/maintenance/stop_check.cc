@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
+#include "model/jobs/backup_comparison.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "supervisor/fitness/claims.h"
@@ -93,13 +94,7 @@ bool TaskNeedsNode(const model::Cluster& cluster, const model::ShardTask& task, 
 
 void CheckJobs(const Judge& judge, const model::Node& node, StopObstacles* out) {
   for (const model::Ref<model::ShardJob>& job : model::JobsOf(judge.cluster()).jobs) {
-    if (model::HasEnded(job->state)) continue;
-    bool needs_node = false;
-    job->ForEachUnfinished([&](std::size_t /*position*/, const model::ShardTask& task) {
-      needs_node = TaskNeedsNode(judge.cluster(), task, node.id);
-      return needs_node;
-    });
-    if (!needs_node) continue;
+    if (model::IsBackupComparison(*job) || !JobNeedsNode(judge.cluster(), *job, node.id)) continue;
     out->push_back({ObstacleKind::kJob, "job " + std::to_string(job->id.value()) + " (" +
                                             std::string(model::Name(job->kind)) + ", " +
                                             std::string(model::Name(job->state)) + ") depends on " +
@@ -139,6 +134,16 @@ std::string_view Name(ObstacleKind kind) {
       "no-evidence", "catching-up",        "last-replica", "job",    "own-queues", "not-ready",
       "concurrent",  "continuous-queries", "unreplicated", "quorum", "few-voters"};
   return kNames.at(static_cast<std::size_t>(kind));
+}
+
+bool JobNeedsNode(const model::Cluster& cluster, const model::ShardJob& job, NodeId node) {
+  if (model::HasEnded(job.state)) return false;
+  bool needs_node = false;
+  job.ForEachUnfinished([&](std::size_t /*position*/, const model::ShardTask& task) {
+    needs_node = TaskNeedsNode(cluster, task, node);
+    return needs_node;
+  });
+  return needs_node;
 }
 
 StopObstacles CheckDataNodeStop(const Judge& judge, NodeId node) {

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "model/jobs/shard_jobs.h"
 #include "supervisor/fitness/judge.h"
 
 namespace almanac::server {
@@ -42,6 +43,10 @@ struct StopObstacle {
   [[nodiscard]] bool is_outage() const { return kind >= ObstacleKind::kUnreplicated; }
 };
 using StopObstacles = std::vector<StopObstacle>;
+
+/// Whether an unfinished task of the job reads or writes a copy on the node.
+[[nodiscard]] bool JobNeedsNode(const model::Cluster& cluster, const model::ShardJob& job,
+                                NodeId node);
 
 /// Returns the reasons why the data node must not stop now. `node` must be in the census. The judge
 /// must take only listings and statistics from after the request. It visits every shard group.
