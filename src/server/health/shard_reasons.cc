@@ -366,7 +366,8 @@ std::vector<HealthReason> LostShardReasons(const model::Cluster& cluster,
                           NameList("database", databases, kLostDatabasesNamed) +
                           ") are gone from every owner, or fail to open" + disks,
                       AdviceOnDeletes(cluster, lost) + kRepairFirst + way_back +
-                          "that hides any points written since the loss, so back them up first; "
+                          "that hides any points written since the loss, so back them up first, "
+                          "into a new directory, and merge that backup afterwards; "
                           "otherwise merge the points from another node's copy, or with restore "
                           "-merge from a backup that is older than the loss; if a query shows that "
                           "no point is missing, but this report stays, end it with give-up-shards"};

@@ -116,7 +116,7 @@ std::string WarnOfShardsLeftBehind(supervisor::Census& census, const model::Clus
          ", and no other replica has them; to get them back, stop it, " +
          "replace its dir and wal-dir with those of " + old_address +
          ", and start it; that discards the points written to them meanwhile, so back them up "
-         "first";
+         "first, into a new directory, and merge that backup afterwards";
 }
 
 void RemoveListed(const CallPtr& call, std::string address) {
