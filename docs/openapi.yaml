@@ -686,6 +686,7 @@ paths:
           in: query
           description: >-
             First examines the data nodes that have just returned, and adds to `lost` the losses that are not recorded yet.
+            Adds the key `given-up`.
             A follower redirects such a request to the leader.
           schema: {type: boolean, default: false}
           example: true
@@ -1218,6 +1219,7 @@ paths:
     post:
       operationId: compareReplicas
       summary: Starts a job that compares the replicas of `shard`, or of every shard. Its notable tasks are the differences.
+      description: If `request` begins with `backup-`, the maintenance of an owner cancels the job instead of waiting for it.
       x-right: manage-shard
       requestBody:
         content:
@@ -2052,6 +2054,7 @@ components:
         unavailable: {type: integer}
         ownerless: {type: integer}
         lost: {type: array, items: {type: integer}, description: The shards whose files are gone from every owner.}
+        given-up: {type: array, items: {type: integer}, description: The shards whose loss was accepted and that have no points again yet.}
         shards:
           type: array
           items:

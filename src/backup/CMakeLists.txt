@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(backup
   SOURCES archive.cc directory.cc field_types.cc spooled_file.cc manifest.cc manifest_parser.cc manifest_splitter.cc nodes.cc plan.cc
-          copy_files.cc
-          repository.cc metadata_check.cc shard_files.cc shard_writer.cc shards_to_copy.cc transfers.cc verify.cc
+          copy_files.cc history.cc
+          repository.cc retention.cc metadata_check.cc shard_files.cc shard_writer.cc shards_to_copy.cc transfers.cc verify.cc
           merge/merge_plan.cc merge/merge_reader.cc merge/merge_writer.cc merge/misplaced_points.cc merge/shard_values.cc
           restore/loader.cc restore/unrestored_items.cc restore/precedence.cc restore/prepared_shard.cc restore/present_owners.cc
           restore/restore_plan.cc restore/saved_backup.cc restore/selection.cc restore/target_nodes.cc

@@ -21,6 +21,8 @@ namespace {
 
 namespace json = boost::json;
 
+constexpr std::size_t kDataNodesNamedMax = 10;
+
 /// Begins the JSON object with a checksum of `rest`, the text that follows the checksum's comma.
 std::string WithChecksum(std::string_view rest) {
   return R"({"checksum":")" + Sha256::Of(rest) + "\"," + std::string(rest);
@@ -77,6 +79,37 @@ std::vector<ShardId> UncomparedShards(const Manifest& manifest) {
   return shards;
 }
 
+const ArchiveEntry* FindArchive(const Manifest& manifest, ShardId shard) {
+  const auto found = std::ranges::lower_bound(manifest.files, shard, {}, &ArchiveEntry::shard);
+  return found == manifest.files.end() || found->shard != shard ? nullptr : &*found;
+}
+
+bool WasLost(const Manifest& manifest, ShardId shard) {
+  const auto found = manifest.doubts.find(shard);
+  return found != manifest.doubts.end() && std::ranges::count(found->second, kLostShardDoubt) > 0;
+}
+
+std::string DescribeUnseenQueues(const Manifest& manifest) {
+  return "could not read the handoff queues of " +
+         NameList("data node", manifest.unseen_queues, kDataNodesNamedMax) +
+         ", so it may lack writes that were queued there";
+}
+
+std::vector<std::string> DescribeCaveats(const Manifest& manifest) {
+  std::vector<std::string> caveats;
+  if (manifest.may_miss_loss) caveats.emplace_back(kMayMissLossText);
+  if (!manifest.unseen_queues.empty()) caveats.push_back(DescribeUnseenQueues(manifest));
+  if (!manifest.unconfirmed_nodes.empty()) {
+    caveats.push_back("could not confirm that it read all files from " +
+                      NameList("data node", manifest.unconfirmed_nodes, kDataNodesNamedMax) +
+                      ", so it may lack points");
+  }
+  if (const auto shards = UncomparedShards(manifest); !shards.empty()) {
+    caveats.push_back(DescribeUncompared(shards));
+  }
+  return caveats;
+}
+
 std::string DescribeUncompared(const std::vector<ShardId>& shards) {
   return "has one uncompared replica of " + NameShardIds(shards) +
          " (-skip-compare), so it lacks any points that only another replica had";
@@ -122,6 +155,14 @@ std::string EncodeManifest(const Manifest& manifest) {
   root["unconfirmedNodes"] =
       json::array(manifest.unconfirmed_nodes.begin(), manifest.unconfirmed_nodes.end());
   if (manifest.may_miss_loss) root["mayMissLoss"] = true;
+  json::array earlier;
+  for (const auto& [name, shards] : manifest.earlier_points) {
+    json::array ids;
+    for (const ShardId shard : shards) ids.emplace_back(shard.value());
+    earlier.push_back(json::object{{"fileName", name}, {"shardIDs", std::move(ids)}});
+  }
+  if (!earlier.empty()) root["earlierPoints"] = std::move(earlier);
+  if (manifest.events_until != WallTime()) root["eventsUntil"] = manifest.events_until.unix_nanos;
   // The entries are serialized one by one, because a JSON tree takes several times as much memory
   // as its text.
   std::string rest = json::serialize(root).substr(1);

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -96,6 +97,9 @@ struct Selection {
 /// "shard 3" or "shards 3, 5, 8"; a long list ends with the number of the others.
 [[nodiscard]] std::string NameShardIds(const std::vector<ShardId>& shards);
 
+/// Shards, by the name of a manifest.
+using ShardsByBackup = std::map<std::string, std::set<ShardId>>;
+
 struct Manifest {
   std::string name;  ///< Its file's name, such as "20261224T081400Z.manifest".
   MetaEntry meta;
@@ -113,6 +117,11 @@ struct Manifest {
   std::vector<std::string> unconfirmed_nodes;
   /// The leader could not be asked for lost shards, so a shard without a doubt may lack points.
   bool may_miss_loss = false;
+  /// The shards whose loss an operator has accepted, by the newest backup with their earlier
+  /// points.
+  ShardsByBackup earlier_points;
+  /// The time of the last event that was searched for such losses, by the leader's clock.
+  WallTime events_until;
 
   [[nodiscard]] bool is_almanacs() const { return cluster_id.has_value(); }
   friend bool operator==(const Manifest&, const Manifest&) = default;
@@ -121,10 +130,23 @@ struct Manifest {
 /// The shards whose archives are uncompared, in ascending order.
 [[nodiscard]] std::vector<ShardId> UncomparedShards(const Manifest& manifest);
 
-/// What Manifest::may_miss_loss means. It follows the name of the backup in a message.
+/// The shard's entry, or null if it has none.
+[[nodiscard]] const ArchiveEntry* FindArchive(const Manifest& manifest, ShardId shard);
+
+/// The doubt about a lost shard. Manifests store doubts only as text, so it must not change.
+inline constexpr std::string_view kLostShardDoubt = "the cluster has recorded its files as lost";
+[[nodiscard]] bool WasLost(const Manifest& manifest, ShardId shard);
+
+// The next texts follow the name of the backup in a message.
+
+/// What Manifest::may_miss_loss means.
 inline constexpr std::string_view kMayMissLossText =
     "could not ask the leader for lost shards, so any of its shards may lack points";
-/// What ArchiveEntry::is_uncompared means for `shards`. It also follows the name of the backup.
+/// What Manifest::unseen_queues means.
+[[nodiscard]] std::string DescribeUnseenQueues(const Manifest& manifest);
+/// Each reason, other than its doubts, why the backup may lack points.
+[[nodiscard]] std::vector<std::string> DescribeCaveats(const Manifest& manifest);
+/// What ArchiveEntry::is_uncompared means for `shards`.
 [[nodiscard]] std::string DescribeUncompared(const std::vector<ShardId>& shards);
 
 /// Begins with a checksum of the rest, so that an edit is noticed. `cluster_id` must be set.

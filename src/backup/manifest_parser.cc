@@ -147,6 +147,15 @@ void ReadManifestHead(const json::value& root, ManifestFields& fields, Manifest*
   manifest->unseen_queues = fields.Texts(root, "unseenQueues");
   manifest->unconfirmed_nodes = fields.Texts(root, "unconfirmedNodes");
   manifest->may_miss_loss = fields.Flag(root, "mayMissLoss");
+  for (const json::value& earlier : fields.List(root, "earlierPoints")) {
+    std::set<ShardId>& shards = manifest->earlier_points[fields.PlainName(earlier, ".manifest")];
+    for (const json::value& id : fields.List(earlier, "shardIDs")) {
+      json::error_code error;
+      shards.emplace(id.to_number<std::uint64_t>(error));
+      if (error) fields.Reject("shardIDs");
+    }
+  }
+  manifest->events_until = fields.Time(root, "eventsUntil");
 }
 
 std::size_t HeapBytesOf(const std::string& text) {

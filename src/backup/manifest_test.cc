@@ -27,6 +27,8 @@ Manifest SampleManifest() {
   manifest.files[0].is_uncompared = true;
   manifest.unconfirmed_nodes = {"data2:8088"};
   manifest.may_miss_loss = true;
+  manifest.earlier_points["0.manifest"] = {ShardId(3), ShardId(4)};
+  manifest.events_until = {12};
   manifest.doubts[ShardId(3)] = {"one", "two"};
   manifest.unseen_queues = {"data1:8088"};
   return manifest;

@@ -131,6 +131,7 @@ std::map<NodeId, datanode::HandoffQueues> Nodes::ListQueues(const std::set<NodeI
 }
 
 QueueDoubts Nodes::AwaitQueues(std::set<ShardId> shards, Duration patience,
+                               const std::function<bool(NodeId)>& is_removed,
                                const std::function<void(std::set<ShardId>*)>& on_wait) {
   using State = datanode::HandoffQueues::State;
   QueueDoubts result;
@@ -140,8 +141,9 @@ QueueDoubts Nodes::AwaitQueues(std::set<ShardId> shards, Duration patience,
   std::map<NodeId, datanode::QueueList> pending;
   for (auto& [id, found] : ListQueues(asked)) {
     if (found.state != State::kListed) result.unseen[AddressOf(id)] = found.reason;
-    std::erase_if(found.queues,
-                  [&](const auto& queue) { return !shards.contains(queue.first.second); });
+    std::erase_if(found.queues, [&](const auto& queue) {
+      return !shards.contains(queue.first.second) || is_removed(queue.first.first);
+    });
     if (!found.queues.empty()) pending[id] = std::move(found.queues);
   }
   if (pending.empty()) return result;

@@ -63,9 +63,11 @@ class Nodes {
 
   /// Waits until each existing handoff queue of `shards` has disappeared at least once, which
   /// proves that the writes queued before this call were delivered. It does not wait for a queue
-  /// whose target is down. Before each pause it calls `on_wait`, which may remove shards from the
+  /// whose target is down, and ignores one whose target `is_removed`, because no node will ever
+  /// receive its writes. Before each pause it calls `on_wait`, which may remove shards from the
   /// set.
   [[nodiscard]] QueueDoubts AwaitQueues(std::set<ShardId> shards, Duration patience,
+                                        const std::function<bool(NodeId)>& is_removed,
                                         const std::function<void(std::set<ShardId>*)>& on_wait);
 
   /// Runs `call` with the node's address, unless the node is known to be down. If the call fails

@@ -106,6 +106,8 @@ std::vector<std::string> AssessListedCopies(const Listings& listings, ShardWork*
     } else if (copy != listing.copies.end()) {
       shard->copies[node] = copy->second;
       if (listing.hot.contains(id)) shard->is_busy = true;
+    } else if (shard->is_given_up && listing.failure.empty()) {
+      continue;
     } else if (!listing.failure.empty() || broken != listing.broken.end()) {
       is_any_owner_unknown = true;
       doubts.push_back(
@@ -170,6 +172,7 @@ bool MayHaveFiles(const ShardWork& shard, NodeId owner) {
 }
 
 bool LacksCopy(const Listings& listings, const ShardWork& shard) {
+  if (shard.is_given_up) return false;
   return std::ranges::any_of(shard.owners, [&](NodeId owner) {
     const auto found = listings.find(owner);
     if (found == listings.end() || !found->second.failure.empty()) return false;

@@ -85,6 +85,8 @@ struct ShardWork {
   bool is_busy = false;
   /// The backup reads one copy without a comparison; see SkipComparison().
   bool skips_comparison = false;
+  /// The leader records that an operator has accepted the shard's loss, so its owners may lack it.
+  bool is_given_up = false;
 
   [[nodiscard]] bool reads_one_copy() const { return are_copies_equal || skips_comparison; }
   /// No comparison has run for this backup, so one must run if that copy shows any fault.

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "backup/directory.h"
+#include "backup/retention.h"
 #include "base/check.h"
 #include "base/go/go_time.h"
 #include "base/numbers.h"
@@ -42,55 +43,6 @@ Result<Manifest> ReadOwnManifest(Store& store, const std::string& name) {
   return Fail(ErrorCode::kPrecondition,
               store.PathOf(name) + " was written by another program; use another directory");
 }
-
-/// An archive may be deleted only if the one that replaces it in `kept` is intact.
-Status CheckReplacements(Store& store, const Manifest& kept,
-                         const std::map<std::string, ShardId>& archives,
-                         const std::set<std::string>& needed) {
-  std::set<ShardId> replaced;
-  for (const auto& [name, shard] : archives) {
-    if (!needed.contains(name)) replaced.insert(shard);
-  }
-  for (const ArchiveEntry& entry : kept.files) {
-    if (!replaced.contains(entry.shard)) continue;
-    for (const ArchiveEntry* part : PartsOf(entry)) {
-      Status intact = CheckArchiveChecksum(store, *part);
-      if (intact) continue;
-      if (IsStoreFailure(intact.error())) return intact;
-      return Fail(intact.error().code,
-                  intact.error().message + "; make a backup with -strategy full, then prune again");
-    }
-  }
-  return {};
-}
-
-/// Chooses the backups that a pruning keeps.
-struct Retention {
-  std::size_t count = 0;
-  // One manifest is in memory at a time, so only the names of these two are kept.
-  std::string newest{};
-  std::string complete{};  ///< The newest without doubts that cannot have missed a loss.
-  std::size_t seen = 0;
-  /// For the shards of the kept backups: whether all of their archives are unconfirmed.
-  std::map<ShardId, bool> lacks_proof{};
-
-  /// Call it for each backup, newest first.
-  bool Keeps(const Manifest& manifest) {
-    if (newest.empty()) newest = manifest.name;
-    const bool is_first_complete =
-        manifest.doubts.empty() && !manifest.may_miss_loss && complete.empty();
-    if (is_first_complete) complete = manifest.name;
-    const bool is_wanted = seen++ < std::max<std::size_t>(count, 1) || is_first_complete;
-    bool has_last_proof = false;
-    for (const ArchiveEntry& entry : manifest.files) {
-      if (is_wanted) lacks_proof.try_emplace(entry.shard, true);
-      const auto shard = lacks_proof.find(entry.shard);
-      if (shard == lacks_proof.end() || entry.proof == Proof::kNone) continue;
-      if (std::exchange(shard->second, false)) has_last_proof = true;
-    }
-    return is_wanted || has_last_proof;
-  }
-};
 
 /// A needed file may be a link to an unneeded one, as after a deduplication.
 void KeepLinkTargets(const Store& store, const StoredFiles& entries,
@@ -244,9 +196,9 @@ Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
                          std::string_view meta_file, std::uint64_t metadata_bytes, WallTime now) {
   const Result<StoredFiles> files = store_->List();
   if (!files) return tl::unexpected(files.error());
-  const auto read = ReadPrevious(*files, *store_, cluster_id, selection);
+  auto read = ReadPrevious(*files, *store_, cluster_id, selection);
   if (!read) return tl::unexpected(read.error());
-  const Manifest newest = read->value_or(Manifest());
+  Manifest newest = std::move(*read).value_or(Manifest());
   Result<std::string> lines = ReadJournal();
   if (!lines) return tl::unexpected(lines.error());
   if (Status closed = CloseJournal(newest); !closed) return closed;
@@ -260,6 +212,9 @@ Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
     now = std::max(now, WallTime{ClampedSum(time.unix_nanos, kSecondNs)});
   };
   follow(newest.name);
+  backups_ = ManifestsAmong(*files, *store_);
+  newest.files = std::vector<ArchiveEntry>();
+  previous_head_ = std::move(newest);
   for (const Manifest& record : records_) {
     if (record.files.empty()) follow(record.meta.file_name);
     if (record.cluster_id != cluster_id || record.selection != selection) continue;
@@ -344,7 +299,7 @@ Result<Pruned> Repository::Prune(std::size_t count) {
   std::set<std::string> needed;
   std::set<std::string> unneeded;
   std::vector<std::string> leftovers;
-  Retention retention{count};
+  Retention retention(count);
   std::map<std::string, ShardId> archives;  // Of the pruned backups.
   for (auto entry = entries->rbegin(); entry != entries->rend(); ++entry) {
     const bool is_leftover = entry->name == StampOf(entry->name) + std::string(kPrunedEnding);
@@ -371,14 +326,14 @@ Result<Pruned> Repository::Prune(std::size_t count) {
   }
   KeepLinkTargets(*store_, *entries, unneeded, &needed);
   const auto read = [this](const std::string& name) { return ReadManifest(*store_, name); };
-  const std::string& newest = retention.newest;
-  Status status = ReadJournal().map([](auto&&) {});
-  if (status && !archives.empty()) {
-    status = read(retention.complete.empty() ? newest : retention.complete)
-                 .and_then([&](const Manifest& kept) {
-                   return CheckReplacements(*store_, kept, archives, needed);
-                 });
+  const std::string& newest = retention.newest();
+  pruned.earlier_points = retention.earlier_points();
+  std::set<ShardId> replaced;
+  for (const auto& [name, shard] : archives) {
+    if (!needed.contains(name)) replaced.insert(shard);
   }
+  Status status = ReadJournal().and_then(
+      [&](auto&&) { return retention.CheckReplacements(*store_, replaced); });
   if (status && !newest.empty() && !records_.empty()) {
     status = read(newest).and_then([this](const Manifest& kept) { return CloseJournal(kept); });
   }

@@ -53,7 +53,8 @@ namespace almanac::backup {
 
 struct Pruned {
   std::vector<std::string> manifests;
-  std::uint64_t files = 0;  ///< Besides the manifests.
+  std::uint64_t files = 0;        ///< Besides the manifests.
+  ShardsByBackup earlier_points;  ///< The backups that were kept for the points of lost shards.
 };
 
 /// WriteArchive is thread-safe; the other calls are thread-compatible.
@@ -74,6 +75,9 @@ class Repository {
   /// The archives of the newest backup, and those of interrupted runs, that are present.
   [[nodiscard]] const std::map<ShardId, ArchiveEntry>& previous() const { return previous_; }
   [[nodiscard]] const std::map<ShardId, ArchiveEntry>& resumed() const { return resumed_; }
+  /// The names of the finished backups at Begin, oldest first, and the newest without its `files`.
+  [[nodiscard]] const std::vector<std::string>& backups() const { return backups_; }
+  [[nodiscard]] const Manifest& previous_head() const { return previous_head_; }
 
   /// Makes the archive that `fill` writes durable, and completes `*entry`. `fill` returns the
   /// weakest confirmation of its streams, which must not be a contradiction. An archive that is not
@@ -86,8 +90,9 @@ class Repository {
   [[nodiscard]] Status Commit(Manifest* manifest);
 
   /// Keeps the newest `count` backups, at least one, and the newest without doubts that cannot have
-  /// missed a loss. If those have only unconfirmed archives of a shard, it also keeps the newest
-  /// with another. Deletes nothing if a manifest is unreadable or is not Almanac's.
+  /// missed a loss. If those have no confirmed archive of a shard, it also keeps the newest with
+  /// one. It keeps those that the newest names in `earlier_points`. Deletes nothing if a manifest
+  /// is unreadable or is not Almanac's, or if an archive that replaces a pruned one is damaged.
   [[nodiscard]] Result<Pruned> Prune(std::size_t count);
 
  private:
@@ -105,6 +110,8 @@ class Repository {
   const std::shared_ptr<Store> store_;
   Manifest head_;  ///< This run's manifest, without files.
   std::string stamp_;
+  std::vector<std::string> backups_;
+  Manifest previous_head_;
   std::map<ShardId, ArchiveEntry> previous_;
   std::map<ShardId, ArchiveEntry> resumed_;
   /// Each line of the journal is a manifest with one archive, or with none at the start of a run.

@@ -25,6 +25,7 @@ struct BackupDirectory {
   struct Step {
     std::set<std::uint64_t> changed = {1};
     bool has_doubt = false;
+    bool lacks_archive = false;  ///< Of shard 1.
     bool commits = true;
     bool replaces_meta = false;
     bool is_confirmed = true;
@@ -63,6 +64,7 @@ struct BackupDirectory {
       manifest.files.push_back(entry);
     }
     if (step.has_doubt) manifest.doubts[ShardId(1)] = {"why"};
+    if (step.lacks_archive) manifest.files.erase(manifest.files.begin());
     if (status && step.replaces_meta) status = (*repository)->ReplaceMeta("newer", 5);
     if (status && step.commits) status = (*repository)->Commit(&manifest);
     if (status && step.keep > 0) status = (*repository)->Prune(step.keep).map([](auto&&) {});
@@ -175,6 +177,26 @@ TEST(Repository, ACopiedManifestOrADamagedReplacementStopsPruning) {
     EXPECT_THAT(pruned.error().message, HasSubstr(name));
     EXPECT_EQ(directory.Names(), before);
   }
+}
+
+TEST(Repository, ADamagedReplacementInABackupWithDoubtsStopsPruning) {
+  BackupDirectory directory;
+  for (const bool has_doubt : {false, true, true}) {
+    ASSERT_TRUE(directory.Run({.has_doubt = has_doubt}));
+  }
+  directory.files.FlipBit("/b/19700101T000102Z.s1.tar.gz", 400);
+  const std::vector<std::string> before = directory.Names();
+  ASSERT_FALSE(Repository::Lock(directory.Open()).value()->Prune(1));
+  EXPECT_EQ(directory.Names(), before);
+  EXPECT_TRUE(directory.Run({.has_doubt = true, .keep = 1}));
+}
+
+TEST(Repository, PruningKeepsTheLastArchiveOfAShardThatHasOnlyADoubt) {
+  BackupDirectory directory;
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(directory.Run({.has_doubt = true}));
+  ASSERT_TRUE(directory.Run({.has_doubt = true, .lacks_archive = true, .keep = 1}));
+  EXPECT_THAT(directory.Names(), ElementsAre("00Z.s2.tar.gz", "01Z.manifest", "01Z.meta",
+                                             "01Z.s1.tar.gz", "02Z.manifest", "02Z.meta"));
 }
 
 TEST(Repository, RefusesASecondRunAnotherClusterAndAnotherSelection) {

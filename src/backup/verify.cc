@@ -108,7 +108,10 @@ Result<std::vector<VerifiedBackup>> VerifyStore(
     });
     if (!meta && IsStoreFailure(meta.error())) return tl::unexpected(meta.error());
     if (!meta) backup.faults.push_back(meta.error().message);
+    backup.has_damaged_manifest = !manifest;
     if (!manifest) continue;
+    backup.is_almanacs = manifest->is_almanacs();
+    backup.caveats = DescribeCaveats(*manifest);
     backup.shards = manifest->files.size();
     backup.doubts = manifest->doubts.size();
     backup.may_miss_loss = manifest->may_miss_loss;

@@ -23,7 +23,10 @@ struct VerifiedBackup {
   std::string manifest;
   std::uint64_t shards = 0;
   std::uint64_t doubts = 0;
-  bool may_miss_loss = false;  ///< As in Manifest.
+  bool may_miss_loss = false;        ///< As in Manifest.
+  std::vector<std::string> caveats;  ///< From DescribeCaveats().
+  bool has_damaged_manifest = false;
+  bool is_almanacs = false;  ///< Its manifest lists every shard, so it needs no other backup.
   /// Each message names a file. After 1,000, a last message gives the number of the others.
   std::vector<std::string> faults;
 };

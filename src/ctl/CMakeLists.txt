@@ -10,7 +10,7 @@ almanac_library(ctl
           connection/global_flags.cc connection/layers.cc connection/server_choice.cc connection/settings.cc
           commands/census.cc commands/restore.cc connection/current_metadata.cc
           restore/absent_copies.cc restore/command.cc restore/losses.cc restore/points_restore.cc restore/restore_client.cc
-          restore/cluster_restore.cc restore/older_backups.cc
+          restore/cluster_restore.cc restore/older_backups.cc restore/other_backups.cc
           restore/homes.cc restore/merge.cc restore/merge_client.cc restore/merge_review.cc
           restore/merge_claim.cc restore/shard_ids.cc
           restore/abandon.cc restore/unrestored_text.cc restore/review.cc restore/skipped_copies.cc
@@ -19,7 +19,7 @@ almanac_library(ctl
           jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc jobs/give_up_shards.cc
           jobs/cancellation.cc jobs/shard_change.cc output/live_line.cc output/progress_report.cc status/command.cc status/screen.cc
           backup/comparison.cc backup/metadata.cc backup/options.cc backup/report.cc backup/run.cc
-          backup/disturbed_shards.cc backup/location.cc backup/statistics_access.cc
+          backup/accepted_losses.cc backup/disturbed_shards.cc backup/location.cc backup/statistics_access.cc
           commands/maintenance.cc commands/placement.cc
           usage/measurements.cc usage/usage_command.cc usage/usage_text.cc output/wrapped_text.cc
   DEPS almanac_backup almanac_datanode almanac_credentials almanac_http_client almanac_http_identify

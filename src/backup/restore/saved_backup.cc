@@ -182,7 +182,7 @@ Result<BackupChoices> FindBackups(const std::shared_ptr<Store>& store, const std
     names.push_back(chosen);
   }
   if (names.empty()) return tl::unexpected(ExplainMissingManifests(*files, *store));
-  return BackupChoices{store, std::move(names)};
+  return BackupChoices{store, std::move(names), !chosen.empty()};
 }
 
 Result<SavedBackup> ReadSavedBackup(const BackupChoices& choices, ArchiveChoice archive_choice) {
@@ -197,6 +197,8 @@ Result<SavedBackup> ReadSavedBackup(const BackupChoices& choices, ArchiveChoice 
   auto metadata = ReadSavedMetadata(store, manifest->meta);
   if (!metadata) return tl::unexpected(metadata.error());
   SavedBackup saved{choices.store, std::move(*manifest), std::move(*metadata), {}, {}};
+  saved.older.assign(choices.manifests.begin(), choices.manifests.end() - 1);
+  saved.is_named = choices.is_named;
   const std::map<ShardId, SavedShard> shards = SavedShardsOf(saved.metadata.state);
   Status added = AddListedArchives(shards, &saved);
   if (added && !saved.manifest.is_almanacs()) {

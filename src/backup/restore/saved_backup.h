@@ -27,13 +27,16 @@ struct SavedBackup {
   /// The archives by shard id in the backup, only for shards that the backup's metadata lists.
   std::map<ShardId, ShardArchives> archives;
   std::vector<std::string> warnings;
-  ShardId only_shard{};  ///< Set by SelectShard().
+  ShardId only_shard{};              ///< Set by SelectShard().
+  std::vector<std::string> older{};  ///< The manifests before this one, oldest first.
+  bool is_named = false;             ///< The user chose the manifest, not only its directory.
 };
 
 /// The manifests that a restore may read, oldest first.
 struct BackupChoices {
   std::shared_ptr<Store> store;
   std::vector<std::string> manifests;  ///< Not empty.
+  bool is_named = false;               ///< The user chose the last one.
 };
 /// Selects the manifest `chosen` and the older ones, or all manifests if `chosen` is empty.
 [[nodiscard]] Result<BackupChoices> FindBackups(const std::shared_ptr<Store>& store,
@@ -51,7 +54,7 @@ enum class ArchiveChoice : std::uint8_t { kNewest, kUnited };
 
 /// If a field has several types in a shard, a backup sets the values of each extra type aside in a
 /// separate archive. This keeps only those archives for `type`, in place of the main ones. Fails
-/// with kNotFound if no shard has one.
+/// with kNotFound, and changes nothing, if no shard has one.
 [[nodiscard]] Status SelectSetAside(tsm::ValueType type, SavedBackup* saved);
 
 /// Keeps only the archives of `shard`, and sets its database in `*options`. Fails with kNotFound if

@@ -56,36 +56,30 @@ tl::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
   return metadata;
 }
 
-namespace {
-
-/// Returns an empty object if the server has no such route. If the request fails, it warns of
-/// `harm` and returns nothing.
-std::optional<boost::json::object> ReadShardHealth(Invocation& invocation,
-                                                   const CurrentMetadata& metadata,
-                                                   const std::string& query,
-                                                   const std::string& harm) {
+std::optional<boost::json::object> ReadRecord(Invocation& invocation,
+                                              const CurrentMetadata& metadata,
+                                              const std::string& path, const std::string& harm) {
   if (!metadata.is_almanac) return boost::json::object();
-  const Answer body = invocation.Get(metadata.address(), "/shard-health" + query);
+  const Answer body = invocation.Get(metadata.address(), path);
   if (!body) {
-    if (body.error().status == 404) return boost::json::object();
+    // 409 means that the cluster's feature level is too low.
+    if (body.error().status == 404 || body.error().status == 409) return boost::json::object();
     invocation.Warn(harm + ": " + body.error().message);
     return std::nullopt;
   }
   boost::json::parse_options options;
   options.allow_invalid_utf8 = true;
   boost::json::error_code error;
-  const boost::json::value health = boost::json::parse(*body, error, {}, options);
-  if (health.is_object()) return health.get_object();
+  const boost::json::value record = boost::json::parse(*body, error, {}, options);
+  if (record.is_object()) return record.get_object();
   invocation.Warn(harm + ": the response is not a JSON object");
   return std::nullopt;
 }
 
-}  // namespace
-
 datanode::Witness::Histories ReadFileHistories(Invocation& invocation,
                                                const CurrentMetadata& metadata) {
-  const auto health = ReadShardHealth(
-      invocation, metadata, "?files=true",
+  const auto health = ReadRecord(
+      invocation, metadata, "/shard-health?files=true",
       "cannot ask which copies have files, so one that opened without them may pass for whole");
   auto known = std::make_shared<std::map<std::pair<std::string, ShardId>, datanode::FileHistory>>();
   const boost::json::value* nodes = health ? health->if_contains("files") : nullptr;
@@ -110,15 +104,16 @@ datanode::Witness::Histories ReadFileHistories(Invocation& invocation,
 
 LostShardList ReadLostShards(Invocation& invocation, const CurrentMetadata& metadata) {
   auto health =
-      ReadShardHealth(invocation, metadata, "?losses=true",
-                      "cannot ask the leader for lost shards, so a recent loss may go unnoticed");
+      ReadRecord(invocation, metadata, "/shard-health?losses=true",
+                 "cannot ask the leader for lost shards, so a recent loss may go unnoticed");
   LostShardList lost{.is_current = health.has_value()};
   if (!health) {
-    health = ReadShardHealth(invocation, metadata, "",
-                             "cannot ask for lost shards, so one may pass for never written");
+    health = ReadRecord(invocation, metadata, "/shard-health",
+                        "cannot ask for lost shards, so one may pass for never written");
   }
   if (!health) return lost;
   for (const std::uint64_t id : http::JsonNumbers(*health, "lost")) lost.shards.emplace(id);
+  for (const std::uint64_t id : http::JsonNumbers(*health, "given-up")) lost.given_up.emplace(id);
   return lost;
 }
 

@@ -6,7 +6,11 @@
 // Layer: ctl.
 #pragma once
 
+#include <optional>
 #include <set>
+#include <string>
+
+#include <boost/json.hpp>
 
 #include "backup/manifest.h"
 #include "ctl/connection/current_metadata.h"
@@ -23,6 +27,13 @@ namespace almanac::ctl {
 [[nodiscard]] tl::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
     Invocation& invocation, const backup::Selection& selection);
 
+/// Returns the response to a GET of `path`, or an empty object if the server is too old for it. If
+/// the request fails, it warns of `harm` and returns nothing.
+[[nodiscard]] std::optional<boost::json::object> ReadRecord(Invocation& invocation,
+                                                            const CurrentMetadata& metadata,
+                                                            const std::string& path,
+                                                            const std::string& harm);
+
 /// Returns what the cluster has recorded about the files of each copy. Nothing is known if the
 /// server keeps no such record, or if the request fails, which prints a warning.
 [[nodiscard]] datanode::Witness::Histories ReadFileHistories(Invocation& invocation,
@@ -30,7 +41,8 @@ namespace almanac::ctl {
 
 struct LostShardList {
   std::set<ShardId> shards{};
-  bool is_current = false;  ///< False if the leader could not be asked.
+  std::set<ShardId> given_up{};  ///< Their loss was accepted, and they have no points again yet.
+  bool is_current = false;       ///< False if the leader could not be asked.
 };
 
 /// Returns the lost shards, after the leader has examined the nodes that have just returned. On a

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "backup/directory.h"
 #include "backup/verify.h"
 #include "base/go/go_duration.h"
 #include "base/text/lists.h"
@@ -44,6 +45,39 @@ void RecordEvent(Invocation& invocation, const std::string& server, const Backup
         recorded.error().is_outcome_unknown() ? "may not have recorded" : "did not record";
     invocation.Warn("the cluster " + verb + " the backup: " + recorded.error().message);
   }
+}
+
+/// The error of a verification that has found damage in some of the `backups`.
+CommandError ExplainDamage(const std::vector<backup::VerifiedBackup>& backups) {
+  constexpr std::size_t kDamagedNamedMax = 20;
+  std::vector<std::string> damaged;
+  std::string first_fault;
+  const backup::VerifiedBackup* newest = nullptr;
+  for (const backup::VerifiedBackup& each : backups) {
+    if (each.manifest.ends_with(backup::kManifestEnding) && backup::TimeInFileName(each.manifest)) {
+      newest = &each;
+    }
+    if (each.faults.empty()) continue;
+    if (damaged.empty()) first_fault = each.faults.front();
+    damaged.push_back(each.manifest);
+  }
+  CommandError error{false,
+                     "found damage in " + std::to_string(damaged.size()) + " of " +
+                         FormatCount(backups.size(), "backup") + " (" +
+                         AbridgeList(damaged, kDamagedNamedMax) + "), first " + first_fault,
+                     "replace the files from another copy, or "};
+  // Such a manifest stops every pruning, and as the newest it also stops every backup.
+  if (std::ranges::any_of(backups, &backup::VerifiedBackup::has_damaged_manifest)) {
+    error.next += "move each unreadable manifest out of the directory and ";
+  }
+  if (newest == nullptr || !newest->is_almanacs || !newest->faults.empty()) {
+    error.next += "make a new backup with -strategy full";
+    return error;
+  }
+  error.next = "the newest backup, " + newest->manifest + ", is intact" +
+               (newest->doubts > 0 ? ", but has doubts" : "") + "; for the damaged ones, " +
+               error.next + "let -keep prune them";
+  return error;
 }
 
 }  // namespace
@@ -152,7 +186,18 @@ CommandResult PruneAndReport(Invocation& invocation, backup::Repository& reposit
   if (!pruned) return OperationError("cannot prune: " + pruned.error().message);
   invocation.out() << "Pruned " << FormatCount(pruned->manifests.size(), "backup") << " and "
                    << FormatCount(pruned->files, "file") << " that no other backup needs\n";
-  invocation.SetAnswer(answer->Texts("pruned", pruned->manifests).ToString());
+  std::string kept;
+  for (const auto& [name, shards] : pruned->earlier_points) {
+    invocation.out() << "Kept " << name << " for the points that "
+                     << backup::NameShardIds({shards.begin(), shards.end()})
+                     << " had before a loss\n";
+    AppendElement(
+        JsonObject().Text("backup", name).Raw("shards", "[" + FormatList(shards, ",") + "]"),
+        &kept);
+  }
+  invocation.SetAnswer(answer->Texts("pruned", pruned->manifests)
+                           .Raw("earlier-points", "[" + kept + "]")
+                           .ToString());
   return {};
 }
 
@@ -171,15 +216,16 @@ CommandResult VerifyAndReport(Invocation& invocation, backup::Store& store) {
                           });
   if (!backups) return OperationError(backups.error().message);
   std::string list;
-  std::vector<std::string> first_faults;
+  bool has_damage = false;
   for (const backup::VerifiedBackup& backup : *backups) {
     invocation.out() << backup.manifest << ": " << (backup.faults.empty() ? "intact" : "damaged")
                      << ", " << FormatCount(backup.shards, "archive") << ", "
                      << FormatCount(backup.doubts, "shard") << " in doubt\n";
-    if (backup.may_miss_loss) invocation.out() << "  it " << backup::kMayMissLossText << "\n";
+    for (const std::string& caveat : backup.caveats)
+      invocation.out() << "  it " << PrintableText(caveat) << "\n";
     for (const std::string& fault : backup.faults)
       invocation.out() << "  " << PrintableText(fault) << "\n";
-    if (!backup.faults.empty()) first_faults.push_back(backup.faults.front());
+    has_damage = has_damage || !backup.faults.empty();
     AppendElement(JsonObject()
                       .Text("manifest", backup.manifest)
                       .Number("archives", backup.shards)
@@ -189,12 +235,8 @@ CommandResult VerifyAndReport(Invocation& invocation, backup::Store& store) {
                   &list);
   }
   invocation.SetAnswer(JsonObject().Raw("backups", "[" + list + "]").ToString());
-  if (first_faults.empty()) return {};
-  return tl::unexpected(CommandError{
-      false,
-      "found damage in " + std::to_string(first_faults.size()) + " of " +
-          FormatCount(backups->size(), "backup") + ", first " + first_faults.front(),
-      "replace the files from another copy, or make a new backup with -strategy full"});
+  if (!has_damage) return {};
+  return tl::unexpected(ExplainDamage(*backups));
 }
 
 }  // namespace almanac::ctl

@@ -19,6 +19,7 @@
 #include "backup/transfers.h"
 #include "base/go/go_duration.h"
 #include "base/text/quantities.h"
+#include "ctl/backup/accepted_losses.h"
 #include "ctl/backup/comparison.h"
 #include "ctl/backup/disturbed_shards.h"
 #include "ctl/backup/location.h"
@@ -27,6 +28,7 @@
 #include "ctl/backup/report.h"
 #include "ctl/backup/statistics_access.h"
 #include "ctl/jobs/job_client.h"
+#include "model/lookups.h"
 #include "wire/backup_codec.h"
 
 namespace almanac::ctl {
@@ -131,7 +133,9 @@ class PointBackup {
       for (backup::ShardWork& shard : shards_) done.insert_or_assign(shard.path.id, shard);
       for (const ShardId id : summary.deleted) done.erase(id);
     }
+    BackedUpShards covered{{}, given_up_};
     for (const auto& [id, shard] : done) {
+      covered.all.insert(id);
       if (shard.archive) summary.manifest.files.push_back(*shard.archive);
       if (!shard.doubts.empty()) summary.manifest.doubts[id] = shard.doubts;
       if (copied_.contains(id)) ++summary.copied;
@@ -140,9 +144,10 @@ class PointBackup {
     }
     for (const auto& node : summary.unconfirmed)
       summary.manifest.unconfirmed_nodes.push_back(node.first);
-    if (Status written = repository.Commit(&summary.manifest); !written) {
-      return BackupError(written.error(), std::string(kHowToResume));
-    }
+    const Status written =
+        RecordAcceptedLosses(invocation_, *saved, repository, covered, &summary.manifest)
+            .and_then([&] { return repository.Commit(&summary.manifest); });
+    if (!written) return BackupError(written.error(), std::string(kHowToResume));
     summary.shards = done.size();
     return summary;
   }
@@ -151,9 +156,11 @@ class PointBackup {
   /// Backs up `shards_`, and removes from it those that were deleted meanwhile.
   CommandResult RunPass(backup::Repository& repository, CurrentMetadata* saved,
                         BackupSummary* summary) {
-    AwaitHandoff(&summary->manifest);
+    AwaitHandoff(saved->state, &summary->manifest);
     // A flush hides that a write has created a lost copy again, so the leader must look first.
-    if (!ReadLostShards(invocation_, *saved).is_current) summary->manifest.may_miss_loss = true;
+    const LostShardList before = ReadLostShards(invocation_, *saved);
+    if (!before.is_current) summary->manifest.may_miss_loss = true;
+    MarkGivenUp(before.given_up);
     if (CommandResult ready = FindShardsToCopy(); !ready) return ready;
     const Result<std::uint64_t> bytes = CopyChanged(repository);
     if (!bytes) return BackupError(bytes.error(), std::string(kHowToResume));
@@ -242,7 +249,7 @@ class PointBackup {
     }
   }
 
-  void AwaitHandoff(backup::Manifest* manifest) {
+  void AwaitHandoff(const model::PublicState& state, backup::Manifest* manifest) {
     bool is_first_wait = true;
     const auto on_wait = [&](std::set<ShardId>* ids) {
       if (std::exchange(is_first_wait, false)) {
@@ -253,7 +260,11 @@ class PointBackup {
         std::erase_if(*ids, [&live](ShardId id) { return !live.contains(id); });
       }
     };
-    queues_ = nodes_->AwaitQueues(IdsOf(shards_), options_.patience, on_wait);
+    // A higher id belongs to a node that has been added since the metadata was read.
+    const auto is_removed = [&state](NodeId node) {
+      return node <= state.max_node_id && model::FindDataNode(state, node) == nullptr;
+    };
+    queues_ = nodes_->AwaitQueues(IdsOf(shards_), options_.patience, is_removed, on_wait);
     are_all_queues_seen_ = queues_.unseen.empty();
     std::vector<std::string>& unseen = manifest->unseen_queues;
     std::erase_if(queues_.unseen,
@@ -353,10 +364,21 @@ class PointBackup {
     return transfers.Run(changed).map([&] { return transfers.bytes_read(); });
   }
 
+  /// The earlier archive of such a shard has points that the cluster no longer has. It stays with
+  /// its own backup; see RecordAcceptedLosses().
+  void MarkGivenUp(const std::set<ShardId>& given_up) {
+    for (backup::ShardWork& shard : shards_) {
+      if (!given_up.contains(shard.path.id)) continue;
+      shard.is_given_up = true;
+      shard.archive.reset();
+      given_up_.insert(shard.path.id);
+    }
+  }
+
   void AddDoubtsForLostShards(const std::set<ShardId>& lost) {
     for (backup::ShardWork& shard : shards_) {
       if (!lost.contains(shard.path.id)) continue;
-      shard.doubts.emplace_back("the cluster has recorded its files as lost");
+      shard.doubts.emplace_back(backup::kLostShardDoubt);
       // CheckAgainstMetadata() must not create an empty copy where the operator may put the files
       // back.
       shard.unlisted.clear();
@@ -403,6 +425,7 @@ class PointBackup {
   std::map<ShardId, std::set<NodeId>> former_owners_;  ///< Those that the current pass reads.
   NewOwners new_owners_;  ///< Read after the metadata of the current pass, and before its copies.
   std::set<ShardId> copied_;
+  std::set<ShardId> given_up_;
   std::map<NodeId, std::string> addresses_;  ///< Of the nodes that could not confirm a stream.
 };
 

@@ -21,6 +21,7 @@
 #include "ctl/restore/abandon.h"
 #include "ctl/restore/cluster_restore.h"
 #include "ctl/restore/merge.h"
+#include "ctl/restore/other_backups.h"
 #include "ctl/restore/points_restore.h"
 #include "ctl/survey.h"
 #include "model/directory_name.h"
@@ -118,16 +119,6 @@ tl::expected<MergeOptions, CommandError> MergeOptionsOf(const CommandFlags& flag
   });
 }
 
-/// Adds what the table's `Doubts` does not count.
-void AddCaveatsOfBackup(const backup::Manifest& manifest, std::vector<std::string>* caveats) {
-  if (manifest.may_miss_loss) {
-    caveats->push_back(manifest.name + " " + std::string(backup::kMayMissLossText));
-  }
-  if (const auto shards = backup::UncomparedShards(manifest); !shards.empty()) {
-    caveats->push_back(manifest.name + " " + backup::DescribeUncompared(shards));
-  }
-}
-
 /// One row for each database of each manifest.
 CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoices& choices) {
   std::vector<TableRow> table = {{"Backup", "Database", "Shards", "Size", "Doubts", "Selection"}};
@@ -142,7 +133,8 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
       invocation.Warn(manifest.error().message);
       continue;
     }
-    AddCaveatsOfBackup(*manifest, &caveats);
+    const std::vector<std::string> uncounted = backup::DescribeCaveats(*manifest);
+    for (const std::string& text : uncounted) caveats.push_back(name + " " + text);
     struct Total {
       std::uint64_t shards = 0;
       std::uint64_t bytes = 0;
@@ -164,7 +156,7 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
     const std::string selection = backup::Describe(manifest->selection);
     for (const auto& [database, total] : totals) {
       table.push_back({name, database, std::to_string(total.shards), FormatBytes(total.bytes),
-                       std::to_string(total.doubts + unarchived),
+                       std::to_string(total.doubts + unarchived) + (uncounted.empty() ? "" : "+"),
                        selection.empty() ? "-" : selection});
       json += json.empty() ? "" : ",";
       json += JsonObject()
@@ -176,6 +168,7 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
                   .Text("selection", selection)
                   .Raw("uncompared", "[" + FormatList(total.uncompared, ",") + "]")
                   .Flag("may-miss-loss", manifest->may_miss_loss)
+                  .Texts("caveats", uncounted)
                   .ToString();
     }
   }
@@ -211,9 +204,9 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
     if (CommandResult fits = CheckClusterRestore(invocation, *saved); !fits) return fits;
   }
   const std::optional<tsm::ValueType> set_aside = backup::ParseTypeName(flags.set_aside);
-  if (const Status found = set_aside ? backup::SelectSetAside(*set_aside, &*saved) : Status();
-      !found) {
-    return OperationError(found.error().message + "; nothing was restored");
+  if (set_aside) {
+    CommandResult found = SelectSetAsideValues(invocation, flags, *set_aside, &*saved);
+    if (!found) return found;
   }
   if (const ShardId shard = merge->selection.saved.shard; shard != ShardId()) {
     const Status found = backup::SelectShard(shard, &*saved, &*options);
@@ -231,7 +224,7 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
                                        "restore -list shows the databases of each backup"});
   }
   if (!flags.merge) return RestoreSelected(invocation, flags, client, *saved, *selection);
-  if (!path.ends_with(backup::kManifestEnding) && !set_aside) {
+  if (!choices->is_named && !set_aside) {
     merge->older = {*choices, archive_choice};
     merge->older.choices.manifests.pop_back();
   }
@@ -312,7 +305,7 @@ Command RestoreCommand() {
             &CommandFlags::skip_errors},
            {"set-aside", "type", "restore only the values of this type that the backup set aside",
             &CommandFlags::set_aside},
-           {"list", "", "list the backups in the directory", &CommandFlags::list},
+           {"list", "", "list the backups in the directory; needs no cluster", &CommandFlags::list},
            {"abort", "id", "abandon an interrupted restore; takes no directory",
             &CommandFlags::abort_id},
            DataTlsFlag(),
@@ -322,6 +315,7 @@ Command RestoreCommand() {
            {"dry-run", "", "show the plan, and change nothing", &CommandFlags::dry_run},
            {"y", "", "do not ask for confirmation", &CommandFlags::yes}},
       .run = Restore,
+      .is_offline = [](const CommandFlags& flags) { return flags.list; },
       .is_ours = true,
       .refuses_empty_values = true};
 }

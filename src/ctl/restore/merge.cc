@@ -63,7 +63,7 @@ class MergeRun {
     backup::MergeReader reader(saved_, selection_, file_options_, metadata_at_planning_,
                                clock_.WallNow());
     CommandResult planned = Plan(reader, sources);
-    if (planned) planned = CheckSelection(reader, sources);
+    if (planned) planned = CheckSelection(reader);
     if (!planned) return FailBeforeAnyWrite(planned.error());
     const auto obstacles = FindObstacles();
     if (!obstacles) return FailBeforeAnyWrite(obstacles.error());
@@ -135,10 +135,8 @@ class MergeRun {
     return {};
   }
 
-  CommandResult CheckSelection(const backup::MergeReader& reader,
-                               const std::vector<backup::MergeSource>& sources) {
-    WarnIfOlderBackupHasMore(invocation_, older_, selection_, sources, plan_,
-                             metadata_at_planning_);
+  CommandResult CheckSelection(const backup::MergeReader& reader) {
+    WarnIfOlderBackupHasMore(invocation_, saved_, older_, selection_, plan_, metadata_at_planning_);
     backup::MergeSelection unmatched = selection_;
     unmatched.measurements = reader.UnmatchedMeasurements();
     if (!plan_.sources.empty() && unmatched.measurements.empty()) return {};
@@ -372,7 +370,10 @@ std::string FormatMergeCommandLine(const Invocation& invocation, const CommandFl
   }
   if (flags.unite) words += " -unite";
   if (flags.data_tls) words += " -data-tls";
-  return invocation.RunHere(words + " " + ShellWord(saved.store->PathOf(saved.manifest.name)));
+  // A named manifest would turn off the comparison with older backups.
+  const std::string path =
+      saved.is_named ? saved.store->PathOf(saved.manifest.name) : saved.store->location();
+  return invocation.RunHere(words + " " + ShellWord(path));
 }
 
 }  // namespace almanac::ctl

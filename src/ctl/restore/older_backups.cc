@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "backup/directory.h"
 #include "base/text/quantities.h"
 #include "base/text/shell_word.h"
 #include "ctl/backup/location.h"
@@ -32,19 +33,20 @@ void AddValueCounts(const backup::ValueCounts& more, backup::ValueCounts* sum) {
   for (const auto& [measurement, count] : more) (*sum)[measurement] += count;
 }
 
+using CountsByShard = std::map<ShardId, backup::ValueCounts>;
+
 /// Counts the selected values in `saved`. `*known` caches the counts by KeyOfArchives(), so that no
 /// archive is read twice.
-Result<backup::ValueCounts> CountSavedValues(Invocation& invocation,
-                                             const backup::SavedBackup& saved,
-                                             const backup::MergeSelection& selection,
-                                             const model::PublicState& live,
-                                             std::map<std::string, backup::ValueCounts>* known) {
+Result<CountsByShard> CountSavedValues(Invocation& invocation, const backup::SavedBackup& saved,
+                                       const backup::MergeSelection& selection,
+                                       const model::PublicState& live,
+                                       std::map<std::string, backup::ValueCounts>* known) {
   const Environment& environment = invocation.environment();
   const backup::ShardFileOptions options{*environment.files, ScratchDirectory(environment)};
   backup::MergeReader reader(saved, selection, options, live, environment.clock.WallNow());
   const auto sources = backup::SelectMergeSources(saved, selection);
   ProgressReport report(invocation, {});
-  backup::ValueCounts sum;
+  CountsByShard counts;
   for (std::size_t done = 0; done < sources.size(); ++done) {
     const backup::MergeSource& source = sources[done];
     const std::string key = KeyOfArchives(source);
@@ -55,20 +57,42 @@ Result<backup::ValueCounts> CountSavedValues(Invocation& invocation,
       if (!read) return tl::unexpected(read.error());
       (*known)[key] = plan.counts[source.shard];
     }
-    AddValueCounts(known->at(key), &sum);
+    counts[source.shard] = known->at(key);
   }
-  return sum;
+  return counts;
+}
+
+/// Says what an older backup holds beyond the `chosen` counts of the newest one, whose metadata has
+/// the `listed` shards. Empty if that is no sign of a loss.
+std::string DescribeSurplus(const CountsByShard& older, const backup::ValueCounts& chosen,
+                            const std::map<ShardId, backup::SavedShard>& listed) {
+  backup::ValueCounts sum;
+  std::uint64_t dropped = 0;
+  for (const auto& [shard, counts] : older) {
+    AddValueCounts(counts, &sum);
+    if (listed.contains(shard)) continue;
+    for (const auto& [measurement, count] : counts) dropped += count;
+  }
+  for (const auto& [measurement, count] : sum) {
+    const std::uint64_t newest = chosen.contains(measurement) ? chosen.at(measurement) : 0;
+    if (count < kMoreValuesWarningFactor * newest) continue;
+    return FormatCount(count, "value") + " of " +
+           (measurement.empty() ? "the selection" : "measurement \"" + measurement + "\"") +
+           ", and the newest only " + std::to_string(newest);
+  }
+  if (dropped == 0) return "";
+  return FormatCount(dropped, "value") + " in shards that were dropped before the newest";
 }
 
 }  // namespace
 
-void WarnIfOlderBackupHasMore(Invocation& invocation, OlderBackups older,
-                              const backup::MergeSelection& selection,
-                              const std::vector<backup::MergeSource>& sources,
+void WarnIfOlderBackupHasMore(Invocation& invocation, const backup::SavedBackup& newest,
+                              OlderBackups older, const backup::MergeSelection& selection,
                               const backup::MergePlan& plan, const model::PublicState& live) {
   std::map<std::string, backup::ValueCounts> known;
   backup::ValueCounts chosen;
-  for (const backup::MergeSource& source : sources) {
+  const auto listed = backup::SavedShardsOf(newest.metadata.state);
+  for (const backup::MergeSource& source : backup::SelectMergeSources(newest, selection)) {
     known[KeyOfArchives(source)] = plan.counts.at(source.shard);
     AddValueCounts(plan.counts.at(source.shard), &chosen);
   }
@@ -84,15 +108,11 @@ void WarnIfOlderBackupHasMore(Invocation& invocation, OlderBackups older,
       if (backup::IsStoreFailure(counts.error())) return;
       continue;
     }
-    for (const auto& [measurement, count] : *counts) {
-      if (count < kMoreValuesWarningFactor * chosen[measurement]) continue;
-      return invocation.Warn(
-          "the older backup " + names.back() + " holds " + FormatCount(count, "value") + " of " +
-          (measurement.empty() ? "the selection" : "measurement \"" + measurement + "\"") +
-          ", and the newest only " + std::to_string(chosen[measurement]) +
-          "; if the newest was made after the loss, merge from " +
-          ShellWord(older.choices.store->PathOf(names.back())));
-    }
+    const std::string surplus = DescribeSurplus(*counts, chosen, listed);
+    if (surplus.empty()) continue;
+    return invocation.Warn("the older backup " + names.back() + " holds " + surplus +
+                           "; if the newest was made after the loss, merge from " +
+                           ShellWord(older.choices.store->PathOf(names.back())));
   }
 }
 

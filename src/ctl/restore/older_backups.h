@@ -20,11 +20,11 @@ struct OlderBackups {
 };
 
 /// Counts the selected values in the most recent backups of `older`, newest first, and warns about
-/// the first one that has at least twice as many as `plan`. It reads no archive twice, and none of
-/// the chosen backup's `sources`. A backup that cannot be read gets a warning too.
-void WarnIfOlderBackupHasMore(Invocation& invocation, OlderBackups older,
-                              const backup::MergeSelection& selection,
-                              const std::vector<backup::MergeSource>& sources,
+/// the first one that has at least twice as many as `plan`, or has some in shards that were dropped
+/// before `newest`. It reads no archive twice, and none that `plan` has counted. A backup that
+/// cannot be read gets a warning too.
+void WarnIfOlderBackupHasMore(Invocation& invocation, const backup::SavedBackup& newest,
+                              OlderBackups older, const backup::MergeSelection& selection,
                               const backup::MergePlan& plan, const model::PublicState& live);
 
 }  // namespace almanac::ctl

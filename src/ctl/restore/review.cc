@@ -8,8 +8,10 @@
 #include <span>
 #include <utility>
 
+#include "backup/plan.h"
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
+#include "ctl/restore/other_backups.h"
 #include "datanode/marker.h"
 #include "model/backups/restores.h"
 
@@ -69,10 +71,19 @@ void ReviewReplicas(const backup::RestoreSelection& selection, const RestoreTarg
 }
 
 /// Needs the review's archives and unrestored items.
-void ReviewDoubts(const backup::SavedBackup& saved, RestoreReview& review) {
+void ReviewDoubts(const backup::SavedBackup& saved, const backup::RestoreSelection& selection,
+                  RestoreReview& review) {
   std::set<ShardId> selected(review.unrestored.shards.begin(), review.unrestored.shards.end());
   for (const backup::ShardArchives* archives : review.archives) {
     selected.insert(archives->front().shard);
+  }
+  // A shard that was given up may have neither an archive nor a doubt.
+  const backup::RestoreOptions& options = selection.options;
+  if (saved.only_shard == ShardId() && !saved.manifest.earlier_points.empty()) {
+    for (const backup::ShardWork& shard : backup::SelectShards(
+             saved.metadata.state, {options.database, options.policy, ShardId(), {}})) {
+      selected.insert(shard.path.id);
+    }
   }
   for (std::string& doubt : DescribeDoubts(saved, selected)) {
     review.warnings.push_back(std::move(doubt));
@@ -183,6 +194,9 @@ std::vector<std::string> DescribeDoubts(const backup::SavedBackup& saved,
     warnings.push_back(manifest.name + " " + std::string(backup::kMayMissLossText) +
                        "; restore -list shows the earlier backups");
   }
+  if (!manifest.unseen_queues.empty()) {
+    warnings.push_back(manifest.name + " " + backup::DescribeUnseenQueues(manifest));
+  }
   std::vector<ShardId> unconfirmed;
   std::vector<ShardId> uncompared;
   for (const auto& [shard, archives] : saved.archives) {
@@ -207,6 +221,7 @@ std::vector<std::string> DescribeDoubts(const backup::SavedBackup& saved,
     warnings.push_back("shard " + std::to_string(shard.value()) + " of the backup may lack points" +
                        (reasons.empty() ? "" : ": " + reasons.front()));
   }
+  for (std::string& text : NameBetterBackups(saved, selected)) warnings.push_back(std::move(text));
   return warnings;
 }
 
@@ -226,7 +241,7 @@ RestoreReview ReviewRestore(const backup::SavedBackup& saved,
     ReviewUsers(selection.finish, target, review);
     review.unrestored = backup::FindUnrestoredItems(saved, selection, target.state, target.roles);
   }
-  ReviewDoubts(saved, review);
+  ReviewDoubts(saved, selection, review);
   ReviewNames(saved, selection, target, review);
   ReviewNodes(selection, target, review);
   return review;

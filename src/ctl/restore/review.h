@@ -3,7 +3,7 @@
 //
 // Compares a restore with the running cluster before anything changes.
 //
-// Layer: ctl. Pure.
+// Layer: ctl. Pure, except that it reads the manifests of older backups.
 #pragma once
 
 #include <functional>

@@ -77,6 +77,10 @@ class Backup:
         return found
 
 
+def name_of(backup: Backup) -> str:
+    return os.path.basename(str(backup.answer["path"]))
+
+
 def back_up(cluster: scenario.Cluster, *flags: str, name: str = "backups", status: int | None = 0,
             bind: str | None = None) -> Backup:
     """With `status` None, the backup may or may not have doubts."""

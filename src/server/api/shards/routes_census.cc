@@ -122,6 +122,14 @@ boost::json::object ShardHealthJson(const supervisor::CensusReport& report,
           {"shards", FaultsJson(report, lost_shards)}};
 }
 
+boost::json::array GivenUpShardsJson(const model::Cluster& cluster) {
+  boost::json::array ids;
+  model::ObservationsOf(cluster).notes.ForEach([&](ShardId id, const model::ShardNote& note) {
+    if (note.presence == model::ShardPresence::kGivenUp) ids.emplace_back(id.value());
+  });
+  return ids;
+}
+
 /// The JSON of a dry run. `id` need not be a shard that exists.
 boost::json::object PreviewJson(const supervisor::Preview& preview, const model::Cluster& cluster,
                                 ShardId id) {
@@ -270,6 +278,7 @@ void ShowShardHealth(const CallPtr& call) {
     // The census's metadata can be seconds old, and a tool must see the newest record.
     const auto cluster = context.store.view()->cluster;
     boost::json::object health = ShardHealthJson(report, *cluster, reviews);
+    if (reviews) health["given-up"] = GivenUpShardsJson(*cluster);
     if (has_files) health["files"] = FlushedCopiesJson(*cluster);
     if (has_verdicts) {
       const supervisor::fitness::Judge judge(

@@ -1,0 +1,31 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tells the operator which other backup, or which other flags, restore the values that the chosen
+// ones lack.
+//
+// Layer: ctl. It reads older manifests, but no archives.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "backup/restore/saved_backup.h"
+#include "ctl/command_line/command_flags.h"
+#include "ctl/errors.h"
+#include "ctl/invocation.h"
+
+namespace almanac::ctl {
+
+/// Warnings that name the older backups with points which the `selected` shards may lack, because
+/// they have a doubt or were given up.
+[[nodiscard]] std::vector<std::string> NameBetterBackups(const backup::SavedBackup& saved,
+                                                         const std::set<ShardId>& selected);
+
+/// Applies -set-aside to `*saved`. The error, or a warning, says how to restore the values of that
+/// type that are in a shard's main archive or in an older backup.
+[[nodiscard]] CommandResult SelectSetAsideValues(Invocation& invocation, const CommandFlags& flags,
+                                                 tsm::ValueType type, backup::SavedBackup* saved);
+
+}  // namespace almanac::ctl
