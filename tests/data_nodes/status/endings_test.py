@@ -78,6 +78,14 @@ class Coverage(unittest.TestCase):
         self.assertLessEqual({"replicas-conflict", "shards-lost", "handoff-dropped"}, codes)
         self.assertEqual({code for code in codes if f"`{code}`" not in manual}, set())
 
+    def test_each_backup_doubt_has_a_scenario(self):
+        rows = first_cells(ROOT / "docs/backup_rules.md", "Doubts")
+        covered = tuple(beginning for _, doubts in declarations() for beginning in doubts)
+        self.assertTrue(rows)
+        self.assertEqual([row for row in rows if not row.startswith(covered)], [], "these doubts have no scenario")
+        for beginning in covered:
+            self.assertEqual(sum(row.startswith(beginning) for row in rows), 1, beginning)
+
 
 if __name__ == "__main__":
     scenario.main()
