@@ -33,7 +33,7 @@ SAME_REMEDY = {
     "delete-running": "data-node-hung",  # Restart the node.
     "copy-without-files": "data-node-hung",
 }
-#: The reasons that end by themselves. Operator.follow_advice() waits for that in every scenario.
+#: The reasons and notes that end by themselves, and for which `status` advises no change.
 PASSING = "data-node-catching-up data-node-refilling refill-waits copy-joining show-waits shards-restored"
 
 
