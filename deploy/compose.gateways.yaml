@@ -45,7 +45,7 @@ services:
     <<: *network
     networks: {default: {aliases: [data-1]}}
     extra_hosts: ["data-1:127.0.0.1"]
-    ports: ["127.0.0.1:8086:8086"]
+    ports: ["${ALMANAC_LISTEN_1:-127.0.0.1:8086}:8086"]
   data-1:
     network_mode: service:network-1
     ports: !reset []
@@ -60,7 +60,7 @@ services:
     <<: *network
     networks: {default: {aliases: [data-2]}}
     extra_hosts: ["data-2:127.0.0.1"]
-    ports: ["127.0.0.1:8186:8086"]
+    ports: ["${ALMANAC_LISTEN_2:-127.0.0.1:8186}:8086"]
   data-2:
     network_mode: service:network-2
     ports: !reset []

@@ -76,6 +76,8 @@ x-data: &data
 services:
   meta-1:
     <<: *meta
+    # Compose builds the image if it is missing. The other services use the same one.
+    build: {context: .., dockerfile: packaging/Containerfile}
     environment:
       <<: *environment
       INFLUXDB_HOSTNAME: meta-1
@@ -106,14 +108,14 @@ services:
     environment:
       <<: *data-environment
       INFLUXDB_HOSTNAME: data-1
-    ports: ["127.0.0.1:8086:8086"]
+    ports: ["${ALMANAC_LISTEN_1:-127.0.0.1:8086}:8086"]
     volumes: ["data-1:/var/lib/influxdb", "tools:/run/tools:ro", "./helm/almanac/files:/run/setup:ro,z"]
   data-2:
     <<: *data
     environment:
       <<: *data-environment
       INFLUXDB_HOSTNAME: data-2
-    ports: ["127.0.0.1:8186:8086"]
+    ports: ["${ALMANAC_LISTEN_2:-127.0.0.1:8186}:8086"]
     volumes: ["data-2:/var/lib/influxdb", "tools:/run/tools:ro", "./helm/almanac/files:/run/setup:ro,z"]
   # Creates the first admin and adds the data nodes. It then idles, because `up --wait` fails if a container exits.
   setup:

@@ -26,6 +26,8 @@ almanac_package_test(chart_routine_test routine_test.py TIER release TIMEOUT 240
                      ARGS Routine.test_with_helm)
 almanac_package_test(chart_gateways_test routine_test.py TIER release TIMEOUT 1500 LABELS real-nodes LOCK kubernetes
                      ARGS Routine.test_gateways_go_in_and_out)
+almanac_package_test(chart_production_test routine_test.py TIER release TIMEOUT 1200 LABELS real-nodes LOCK kubernetes
+                     ARGS Routine.test_the_production_values)
 almanac_package_test(chart_losses_test routine_test.py TIER release TIMEOUT 1200 LABELS real-nodes LOCK kubernetes
                      ARGS Routine.test_lost_volume_and_lost_meta_servers)
 almanac_package_test(chart_repair_test routine_test.py TIER release TIMEOUT 900 LABELS real-nodes LOCK kubernetes

@@ -114,6 +114,29 @@ class Rendered(unittest.TestCase):
         with self.assertRaisesRegex(pc.ClusterError, "needs backup.s3.secretName"):
             render(*settings)
 
+    def test_the_usual_values_reach_their_part(self):
+        usual = ("podLabels.team=a", r"podLabels.app\.kubernetes\.io/name=other", "priorityClassName=high",
+                 "affinity.nodeAffinity.a=b", "topologySpreadConstraints[0].maxSkew=2",
+                 "podSecurityContext.runAsUser=7", "securityContext.runAsGroup=8")
+        common = "existingSecret=s", "gateway.enabled=true", "zones.enabled=true"
+        before = render(*common)
+        for part, other in (("meta", "data"), ("data", "meta")):
+            objects = render(*common, *(f"{part}.{setting}" for setting in usual))
+            self.assertEqual(objects["StatefulSet", f"x-{other}"], before["StatefulSet", f"x-{other}"])
+            new, old = (each["StatefulSet", f"x-{part}"]["spec"]["template"] for each in (objects, before))
+            self.assertEqual(new["metadata"]["labels"], old["metadata"]["labels"] | {"team": "a"})
+            pod = new["spec"]
+            self.assertEqual(pod["affinity"], old["spec"]["affinity"] | {"nodeAffinity": {"a": "b"}})
+            self.assertEqual([pod["priorityClassName"], pod["topologySpreadConstraints"], pod["securityContext"]],
+                             ["high", [{"maxSkew": 2}], {"runAsUser": 7}])
+            for container in (*pod.get("initContainers", []), *pod["containers"]):
+                self.assertEqual(container["securityContext"], {"runAsGroup": 8}, container["name"])
+        annotated = render("data.serviceAnnotations.a=b")
+        self.assertEqual({name: o["metadata"]["annotations"] for (kind, name), o in annotated.items()
+                          if kind == "Service" and "annotations" in o["metadata"]}, {"x-data-api": {"a": "b"}})
+        self.assertEqual(render(*common, *(f"{part}.{re.match('[A-Za-z]+', setting)[0]}=null"
+                                           for part in ("meta", "data") for setting in usual)), before)
+
     def test_bad_values_are_refused(self):
         for setting in ("meta.replicas=2", "data.replicas=0", "meta.replica=3", "backup.keep=0", "data.storage=big",
                         "zones.nodeLabel=a|b", "adminUser=-x", "backup.schedule=daily", "existingSecret=My_Secret",

@@ -79,6 +79,24 @@ class Compose(unittest.TestCase):
             self.in_second_node("test -w /proc/1/cwd")  # A repaired index needs that.
             self.put_gateways_in_and_take_them_out(first, second)
 
+    def test_a_missing_image_is_built_and_the_ports_can_change(self):
+        """The real build needs the package sources, so this one only derives the image from the test's."""
+        with contextlib.ExitStack() as stack:
+            self.start_engine(stack)
+            build = manifests.load("compose.yaml")[0]["services"]["meta-1"]["build"]
+            self.assertTrue((kit.DEPLOY / build["context"] / build["dockerfile"]).is_file())
+            context = self.engine.folder / "context"
+            (context / build["dockerfile"]).parent.mkdir(parents=True)
+            (context / build["dockerfile"]).write_text(f"FROM {podman.IMAGE}\nLABEL built=yes\n")
+            override = context / "override.yaml"
+            override.write_text(f"services: {{meta-1: {{build: {{context: {context}}}}}}}")
+            self.environment |= {"ALMANAC_IMAGE": "localhost/missing", "DOCKER_BUILDKIT": "0",
+                                 "ALMANAC_LISTEN_1": "127.0.0.1:18086", "ALMANAC_LISTEN_2": "18186"}
+            stack.callback(self.compose, "down")
+            self.compose("-f", override, "up", "--detach", "--wait")
+            kit.Client("127.0.0.1:18086", "admin", PASSWORD).write_points()
+            self.assertEqual(kit.Client("127.0.0.1:18186", "admin", PASSWORD).count(), 100)
+
     def put_gateways_in_and_take_them_out(self, first, second):
         def wait_replicated(measurement):
             for value, client in enumerate((first, second)):

@@ -60,7 +60,7 @@ class Chart(release.Case):
         with self.assertRaisesRegex(pc.ClusterError, "violates PodSecurity"):
             self.kubectl("run", "unrestricted", "--image=none", "--dry-run=server")
         self.add_monitoring_types()
-        printed = self.follow("".join(steps("Install the chart")) +
+        printed = self.follow("".join(steps("Install the chart")).replace(release.PRODUCTION, "") +
                               "curl --retry 5 --retry-connrefused --fail --silent http://localhost:8084/ui/")
         self.assertNotIn("PodSecurity", printed)
         self.assertIn("<title>", printed)

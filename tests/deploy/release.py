@@ -10,6 +10,7 @@ from secured_cluster import manual
 from tls_test import Authority
 
 CHART = kit.DEPLOY / "helm/almanac"
+PRODUCTION = "-f deploy/helm/almanac/values-production.yaml"
 #: The node has as few as two cores.
 SMALL = "data.resources.requests.cpu=50m"
 #: For the tests in which no client runs.

@@ -100,6 +100,24 @@ class Routine(release.Case):
             self.until("no node answers through a gateway", lambda: gateways() == 0)
         self.assert_nothing_lost(3)
 
+    def test_the_production_values(self):
+        """The cluster has one node, so the values first keep pods from starting, and then run without that rule."""
+        def refused():
+            return sorted(name[:7] for part in ("meta", "data") for name, pod in self.cluster.pods("db-" + part).items()
+                          if "anti-affinity" in str(pod["status"].get("conditions")))
+        install = steps("Install the chart")[0].replace("--wait", f"--set {release.SMALL} --wait")
+        self.assertIn(release.PRODUCTION, install)
+        self.follow(install.replace("--wait", ""))
+        self.until("only one pod of each kind gets the node", lambda: refused() == ["db-data", "db-meta", "db-meta"])
+        self.cluster.command("helm", "uninstall", "db", "--wait")
+        self.until("the pods are gone", lambda: not self.pod_ids())
+        self.follow(install.replace("--wait", "--set meta.affinity=null,data.affinity=null --wait --timeout 12m"))
+        self.client().write_points()
+        self.until("both nodes answer through gateways", lambda: "on all data nodes" in self.ctl("status"))
+        self.assert_points(1)
+        self.kubectl("create", "job", "now", "--from=cronjob/db-backup")
+        self.kubectl("wait", "--for=condition=complete", "--timeout=5m", "job/now")
+
     def test_lost_volume_and_lost_meta_servers(self):
         """Without a start delay, only the leader's decision keeps clients from the empty node."""
         self.helm("install", "data.replicas=3", "data.startDelaySeconds=0", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s")

@@ -26,6 +26,19 @@ meta:
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []
+  # Further labels of the StatefulSet's pods.
+  podLabels: {}
+  # Its podAntiAffinity replaces the chart's, which only prefers different nodes. It may use templates, as in
+  # values-production.yaml.
+  affinity: {}
+  # They replace the constraint of zones.enabled, and may use templates.
+  topologySpreadConstraints: []
+  # The Jobs get this and the two contexts too.
+  priorityClassName: ""
+  # If set, it replaces the whole default: runAsNonRoot, the user, group and fsGroup 1500, and seccomp's RuntimeDefault.
+  podSecurityContext: {}
+  # Of each container. If set, it replaces the whole default: a read-only root, no capability and no escalation.
+  securityContext: {}
 
 data:
   image: docker.io/chengshiwen/influxdb:1.8.11-c1.2.0-data
@@ -39,8 +52,16 @@ data:
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []
+  # As for meta.
+  podLabels: {}
+  affinity: {}
+  topologySpreadConstraints: []
+  priorityClassName: ""
+  podSecurityContext: {}
+  securityContext: {}
   # Of the Service that takes writes and queries.
   serviceType: ClusterIP
+  serviceAnnotations: {}
   # A new pod has a new address, and is not ready for this long. A rollout must not stop the next pod before all nodes
   # can reach this one, so set it to the time that your DNS caches an address.
   startDelaySeconds: 30

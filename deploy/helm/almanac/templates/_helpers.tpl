@@ -42,9 +42,8 @@
 {{- end }}
 {{- end }}
 
-{{/* The start of a container that runs influxd-ctl against the ready meta servers. It ends within env. */}}
-{{- define "almanac.toolContainer" -}}
-{{ include "almanac.container" .Values.meta }}
+{{/* Follows almanac.container, if that runs influxd-ctl against the ready meta servers. It ends within env. */}}
+{{- define "almanac.tool" -}}
 resources:
   requests: {cpu: 10m, memory: 32Mi}
 env:
@@ -56,16 +55,23 @@ env:
 {{- define "almanac.container" -}}
 image: {{ .image | quote }}
 imagePullPolicy: IfNotPresent
+{{- with .securityContext }}
+securityContext: {{ toJson . }}
+{{- else }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
+{{- end }}
 {{- end }}
 
 {{/* Takes (list $ VALUES), where VALUES is .Values.meta or .Values.data. */}}
 {{- define "almanac.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
+{{- with (last .).podSecurityContext }}
+securityContext: {{ toJson . }}
+{{- else }}
 securityContext:
   runAsNonRoot: true
   runAsUser: 1500
@@ -73,6 +79,10 @@ securityContext:
   fsGroup: 1500
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
+{{- end }}
+{{- with (last .).priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 {{- with (first .).Values.imagePullSecrets }}
 imagePullSecrets: {{ toJson . }}
 {{- end }}
@@ -109,13 +119,19 @@ spec:
         {{- include "almanac.claim" $values | nindent 8 }}
   template:
     metadata:
-      labels: {{ $labels }}
+      {{- /* The selectors need the chart's own labels, so those win. */}}
+      labels: {{ merge (fromYaml $labels) ($values.podLabels | default dict) | toJson }}
       {{- with $values.podAnnotations }}
       annotations: {{ toJson . }}
       {{- end }}
     spec:
       {{- include "almanac.pod" (list $root $values) | nindent 6 }}
+      {{- $affinity := $values.affinity | default dict }}
       affinity:
+        {{- with $affinity }}
+        {{- tpl (toYaml .) $root | nindent 8 }}
+        {{- end }}
+        {{- if not (hasKey $affinity "podAntiAffinity") }}
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
@@ -123,7 +139,11 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: {{ $labels }}
-      {{- if $root.Values.zones.enabled }}
+        {{- end }}
+      {{- if $values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- tpl (toYaml $values.topologySpreadConstraints) $root | nindent 8 }}
+      {{- else if $root.Values.zones.enabled }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: {{ $root.Values.zones.nodeLabel | quote }}

@@ -35,7 +35,8 @@ spec:
           restartPolicy: Never
           containers:
             - name: backup
-              {{- include "almanac.toolContainer" . | nindent 14 }}
+              {{- include "almanac.container" .Values.meta | nindent 14 }}
+              {{- include "almanac.tool" . | nindent 14 }}
                 - {name: TMPDIR, value: /backups}
               {{- if $bucket }}
                 {{- with .Values.backup.s3.addressingStyle }}

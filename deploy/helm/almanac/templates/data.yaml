@@ -27,6 +27,8 @@
 {{- end }}
 {{- /* `helm upgrade --reuse-values` does not supply the defaults of the delays. */}}
 {{- $delay := int (dig "stopDelaySeconds" 10 .Values.data) }}
+{{- /* For the containers from Almanac's image. */}}
+{{- $ours := dict "image" .Values.meta.image "securityContext" .Values.data.securityContext }}
 {{- include "almanac.statefulSet" (list . "data") }}
       terminationGracePeriodSeconds: {{ add $delay 60 }}
       {{- if .Values.zones.enabled }}
@@ -35,7 +37,7 @@
       initContainers:
         # Supplies the programs for the repair and for the stop delay, because the data node's image may have no shell.
         - name: tools
-          {{- include "almanac.container" .Values.meta | nindent 10 }}
+          {{- include "almanac.container" $ours | nindent 10 }}
           command: [/bin/bash, /run/setup/start.sh, supply, /run/tools]
           resources:
             requests: {cpu: 10m, memory: 32Mi}
@@ -46,7 +48,7 @@
         # A data node advertises the name that it binds. For the node alone, this file maps that name to loopback, which
         # leaves port 8088 of the pod's address to the gateway.
         - name: hosts
-          {{- include "almanac.container" .Values.meta | nindent 10 }}
+          {{- include "almanac.container" $ours | nindent 10 }}
           command: [/bin/sh, -ec, '{ echo "127.0.0.1 $0"; cat /etc/hosts; } >/run/hosts/hosts', "{{ $host }}"]
           env:
             {{- include "almanac.podNames" . | nindent 12 }}
@@ -106,7 +108,7 @@
         {{- if $gateway.enabled }}
             - {name: hosts, mountPath: /etc/hosts, subPath: hosts, readOnly: true}
         - name: gateway
-          {{- include "almanac.container" .Values.meta | nindent 10 }}
+          {{- include "almanac.container" $ours | nindent 10 }}
           command: [/usr/bin/influxd-gateway, run, -config, /dev/null]
           args: [-listen, "[$(POD_IP)]:8088", -node, "127.0.0.1:8088", -metrics, ":8090"]
           env:
@@ -140,7 +142,8 @@
         {{- end }}
         # Adds the data node to the cluster. The pod is ready only while the node is a member and fit for clients.
         - name: join
-          {{- include "almanac.toolContainer" . | nindent 10 }}
+          {{- include "almanac.container" $ours | nindent 10 }}
+          {{- include "almanac.tool" . | nindent 10 }}
             {{- include "almanac.podNames" . | nindent 12 }}
             - {name: NODE_ADDRESS, value: "{{ $host }}:8088"}
             - name: READY_URL

@@ -24,6 +24,9 @@ kind: Service
 metadata:
   name: {{ $name }}-api
   labels: {{ $labels }}
+  {{- with (get $.Values $part).serviceAnnotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
   {{- if eq $part "data" }}
   type: {{ $.Values.data.serviceType }}

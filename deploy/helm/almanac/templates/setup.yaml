@@ -58,7 +58,8 @@ spec:
       restartPolicy: OnFailure
       containers:
         - name: setup
-          {{- include "almanac.toolContainer" . | nindent 10 }}
+          {{- include "almanac.container" .Values.meta | nindent 10 }}
+          {{- include "almanac.tool" . | nindent 10 }}
             - {name: ADMIN_USER, value: {{ .Values.adminUser | quote }}}
             {{- include "almanac.fromSecret" (list . "ADMIN_PASSWORD" "admin-password") | nindent 12 }}
             {{- if .Values.serviceMonitor.enabled }}
