@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -14,6 +15,8 @@ import threading
 import time
 import unittest
 from pathlib import Path
+
+import yaml
 
 import nspawn
 import production_test as production
@@ -39,6 +42,7 @@ MINIMAL_SETUP = f"""{production.REQUIRED}
 for package in ansible-core curl openssl haproxy; do {nspawn.INSTALL} --download-only $package; done
 """
 UNITS = "influxd-meta influxdb influxd-gateway haproxy"
+TRUSTED = "almanac_trusted_networks"
 #: The exit status of systemd-nspawn when its host asks for a reboot.
 REBOOT = 133
 
@@ -173,10 +177,24 @@ class SiteTest(unittest.TestCase):
         self.assertNotRegex(output, r"almanac/cluster\S*: \w*Warning|DEPRECATION WARNING")
         return output
 
+    def set_up_prometheus(self, receiver="http://127.0.0.1:9099/"):
+        self.follow("Set up Prometheus", slice(1))
+        file = self.files / "alertmanager.yml"
+        file.write_text(re.sub(r"url: .*", f"url: {receiver}", file.read_text()))
+        self.follow("Set up Prometheus", slice(1, None))
+
+    def ask_prometheus(self, query):
+        done = self.admin.attempt(f"promtool query instant -o json http://127.0.0.1:9090 {shlex.quote(query)}")
+        return [float(each["value"][1]) for each in json.loads(done.stdout or "[]")]
+
     def write_inventory(self, meta, data, balancer, **variables):
+        """Keeps the trusted networks of the manual's inventory, unless the caller names others."""
+        file = self.files / "inventory.yml"
+        if file.exists() and (networks := yaml.safe_load(file.read_text())["all"]["vars"].get(TRUSTED)):
+            variables.setdefault(TRUSTED, networks)
         groups = {f"almanac_{name}": {"hosts": dict.fromkeys(hosts.split())}
                   for name, hosts in (("meta", meta), ("data", data), ("balancer", balancer))}
-        (self.files / "inventory.yml").write_text(json.dumps({**groups, "all": {"vars": variables}}))
+        file.write_text(json.dumps({**groups, "all": {"vars": variables}}))
 
     def start_play(self, playbook, *options):
         with open(self.admin.root / "root/play.log", "w") as log:

@@ -69,6 +69,12 @@ class Inventory(Case):
                                ({"almanac_tie_breaker": True}, "d has almanac_tie_breaker, but is not in almanac_meta"),
                                ({"meta": "d b", "almanac_tie_breaker": True,
                                  "almanac_meta_settings": {"meta": {"tie-breaker": False}}}, "must not set meta.tie"),
+                               *(({"almanac_trusted_networks": each}, "must list networks")
+                                 for each in ([], None, "db1", "192.0.2.1/24", "192.0.2.0/24; drop", "fe80::1%x")),
+                               *(({"almanac_floating_address": each}, "one IPv4 address")
+                                 for each in ("192.0.2.1/24", "2001:db8::1", "db", "127.0.0.2")),
+                               ({"almanac_floating_address": "192.0.2.1", "balancer": ""}, "needs hosts in"),
+                               ({"almanac_failover_name": "https://db"}, "without a scheme"),
                                ({"almanac_restore": None}, "one name or path"),
                                ({"balancer": "d", "almanac_balancer_port": "8086"}, "a node on the same host"),
                                ({"almanac_data_settings": "flux"}, "must map sections.*group_vars"),
@@ -155,6 +161,47 @@ class Checks(Case):
         (self.folder / "restoring").touch()
         self.assertEqual(list(checks.history_problems(rebuilding, is_new=False)), [])
         self.assertIn("unfinished", next(checks.history_problems(self.site(), is_new=False)))
+
+
+class Exposure(Case):
+    ADDRESS = "192.0.2.10"
+
+    def found(self, number, **changes):
+        return {"interface": "eth0", "source": f"192.0.2.{number}", "holds": False, "is_configured": False,
+                "hardware": [f"mac{number}"], "claimants": [], "router_ids": [], **changes}
+
+    def test_each_address_of_a_caller_must_be_trusted(self):
+        callers = {"a": ["192.0.2.1"], "b": ["192.0.2.2", "2001:db8::2"]}
+        for networks, refused in (("192.0.2.0/24, 2001:db8::/64", []), (["192.0.2.0/24"], ["b"]),
+                                  ("192.0.2.2 ::/0", ["a"])):
+            problems = checks.shut_out_problems(self.site(almanac_trusted_networks=networks), callers)
+            self.assertEqual(re.findall(r"shut out (\w+)", " ".join(problems)), refused)
+        self.assertEqual(list(checks.shut_out_problems(self.site(), callers)), [])
+
+    def test_only_our_keepalived_may_hold_the_address(self):
+        def problems(claimants, **first):
+            return " ".join(checks.floating_problems(self.ADDRESS, {"a": self.found(1, **first),
+                                                                    "b": self.found(2, claimants=claimants)}))
+        self.assertEqual([problems([]), problems(["mac1"], holds=True, is_configured=True)], ["", ""])
+        self.assertIn("but a already uses", problems(["mac1"], holds=True))
+        self.assertIn("mac9 already uses", problems(["mac1", "mac9"], holds=True, is_configured=True))
+        self.assertEqual([len(list(checks.holder_problems(self.ADDRESS, each))) for each in ([], ["a"], ["a", "b"])],
+                         [1, 0, 1])
+
+    def test_the_router_id_avoids_those_of_any_load_balancer(self):
+        given = self.site(balancer="a b", almanac_floating_address=self.ADDRESS)
+        surveys = {"a": self.found(1, router_ids=[255]), "b": self.found(2, router_ids=[254])}
+        for host in surveys:
+            self.assertIn("virtual_router_id 253\n", rendering.keepalived(given, host, surveys))
+
+    def test_the_last_lines_name_what_is_missing(self):
+        def warned(balancer="a b", **variables):
+            return re.findall("WARNING: (Grafana|port)", " ".join(checks.exposure_warnings(
+                self.site(balancer=balancer, **variables))))
+        self.assertEqual(warned(), ["Grafana", "port"])
+        self.assertEqual(warned(almanac_floating_address=self.ADDRESS), ["port"])
+        self.assertEqual(warned("a", almanac_floating_address=self.ADDRESS), ["Grafana", "port"])
+        self.assertEqual(warned(almanac_failover_name="localhost", almanac_trusted_networks="192.0.2.0/24"), [])
 
 
 class Disks(Case):

@@ -4,7 +4,6 @@
 import contextlib
 import json
 import re
-import shlex
 import shutil
 import sys
 import tempfile
@@ -18,13 +17,13 @@ from ansible_kit import ROOT, Traffic, pc, released, repeating, run
 PAGE = "routine_tasks.md"
 HOSTS = "db1 db2 db3"
 EARLIER = released.LAST
-SETUP = f"{kit.MINIMAL_SETUP}\n{kit.nspawn.INSTALL} --download-only prometheus"
+SETUP = f"{kit.MINIMAL_SETUP}\n{kit.nspawn.INSTALL} --download-only prometheus prometheus-alertmanager"
 
 
 class FirstWeek(kit.SiteTest):
     def test_from_the_download_to_the_removal(self):
         self.boot(self.enterContext(contextlib.ExitStack()), HOSTS.split(), admin="db1")
-        for stage in (self.install, self.set_up_prometheus, self.reset_the_password, self.add_a_replica,
+        for stage in (self.install, self.watch_the_cluster, self.reset_the_password, self.add_a_replica,
                       self.rebuild_an_index, self.query_as_grafana, self.roll_back, self.uninstall):
             print(stage.__name__, file=sys.stderr)
             stage()
@@ -46,13 +45,10 @@ class FirstWeek(kit.SiteTest):
             host.shell("rm /run/systemd/system/influxd-*.service.d/old.conf; systemctl daemon-reload")
         self.traffic = Traffic(self.admin, ["db1", "db2"], 9086, "reader")
 
-    def ask_prometheus(self, query):
-        done = self.admin.attempt(f"promtool query instant -o json http://127.0.0.1:9090 {shlex.quote(query)}")
-        return [float(each["value"][1]) for each in json.loads(done.stdout or "[]")]
-
-    def set_up_prometheus(self):
-        self.follow("Set up Prometheus")
-        pc.wait_for("Prometheus scrapes every server", lambda: self.ask_prometheus("up") == [1, 1, 1], 120, 2)
+    def watch_the_cluster(self):
+        self.set_up_prometheus()
+        pc.wait_for("Prometheus scrapes every server and load balancer", lambda: self.ask_prometheus("up") == 5 * [1],
+                    120, 2)
         self.assertEqual(self.admin.shell("stat -c %U /proc/$(systemctl show --value -p MainPID prometheus)"),
                          "prometheus\n")
         self.assertIn("Permission denied",
@@ -124,6 +120,7 @@ class FirstWeek(kit.SiteTest):
     def roll_back(self):
         self.supply_the_earlier_release()
         self.follow("Steps", slice(1))
+        self.admin.shell("sed -i '/^all:/,$d' /root/cluster/inventory.yml")  # The variables that it does not know.
         pc.wait_for("the status is OK", lambda: not self.admin.attempt("influxd-ctl status").returncode, 180, 2)
         self.assertRegex(self.follow("Roll back an upgrade", page=PAGE), '"OK')
         self.assertEqual((self.members(), self.ask("placement")["default"]), ([HOSTS, HOSTS], "together"))

@@ -18,6 +18,7 @@ import shipped
 #: Samples are 30 s apart. A fault begins after 5 minutes, and the series end after 30.
 STEP, BEFORE, AFTER = "30s", 10, 50
 A, B, C = SERVERS = ("a:8091", "b:8091", "c:8091")
+BALANCER = "lb:8086"
 NODE = 'id="4",address="d:8088"'
 LEADER = 'role="leader"'
 INCOMPLETE = 'result="incomplete"'
@@ -159,6 +160,9 @@ FIRING = {
     "never scraped": Case({key: always(0) if key[0] == "up" else "_" for key in HEALTHY}, None,
                           [NO_LEADER, *map(server_down, SERVERS)]),
     "follower down": Case(down(C) | C_IS_SILENT, 1, [server_down(C)]),
+    "load balancer down": Case({("up", BALANCER, ""): turns(1, 0)}, 1, [Alert(
+        "AlmanacLoadBalancerDown", {"job": "haproxy-almanac", "instance": BALANCER},
+        f"Load balancer {BALANCER} cannot be scraped", "systemctl status haproxy")]),
     "only the scrape of the leader fails": Case(down(A), 1, [server_down(A)]),
     "isolated follower with outdated reports": Case(
         C_IS_SILENT | fault("almanac_raft_has_leader", 0, [C]) | fault("almanac_data_node_up", 0, [C], NODE)
@@ -263,7 +267,9 @@ def series(changes, job="almanac"):
     values = {key: always(value) for key, value in HEALTHY.items()}
     for server in SERVERS:
         values |= syncs(server, 100, 0)
-    return [{"series": f'{metric}{{job="{job}",instance="{server}",{labels}}}', "values": text}
+    values["up", BALANCER, ""] = always(1)
+    jobs = dict.fromkeys(SERVERS, job) | {BALANCER: f"haproxy-{job}"}
+    return [{"series": f'{metric}{{job="{jobs[server]}",instance="{server}",{labels}}}', "values": text}
             for (metric, server, labels), text in (values | changes).items()]
 
 

@@ -27,6 +27,10 @@
   # The failure of a batch ends the run. With any_errors_fatal, ansible-core 2.18 continues after an unreachable host.
   serial: 1
   tasks:
+    - name: Hand over the floating address
+      almanac.cluster.host:
+        step: hand_over
+
     - name: Wait until its nodes may stop
       almanac.cluster.maintenance:
         step: start

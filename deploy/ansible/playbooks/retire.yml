@@ -36,6 +36,10 @@
   gather_facts: false
   any_errors_fatal: true
   tasks:
+    - name: Hand over the floating address
+      almanac.cluster.host:
+        step: hand_over
+
     - name: Remove its nodes from the cluster
       almanac.cluster.cluster:
         step: remove

@@ -14,6 +14,11 @@
   any_errors_fatal: true
   check_mode: false
   tasks:
+    - name: Update the trusted networks, which may have to admit a new host
+      almanac.cluster.host:
+        step: guard_port
+      when: surveyed.has_firewall and not ansible_check_mode
+
     - name: Listen on the ports of services that are not installed yet
       almanac.cluster.host:
         step: open_ports
@@ -68,6 +73,11 @@
         dest: /usr/local/bin/influx_inspect
         mode: "0755"
       when: compared.inspector is defined
+
+    - name: Close port 8088 to all but the trusted networks
+      almanac.cluster.host:
+        step: guard_port
+      when: not surveyed.has_firewall
 
     - name: Start the meta servers
       almanac.cluster.host:
@@ -124,6 +134,19 @@
       almanac.cluster.host:
         step: balance
 
+- name: Set up the floating address
+  hosts: almanac_balancer
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Configure keepalived
+      almanac.cluster.host:
+        step: configure_floating
+
+    - name: Start keepalived
+      almanac.cluster.host:
+        step: start_floating
+
 - name: Schedule the backups
   hosts: localhost
   gather_facts: false
@@ -142,6 +165,11 @@
     - name: Check that each reaches every node
       almanac.cluster.host:
         step: check_backends
+
+    - name: Find the holder of the floating address
+      almanac.cluster.host:
+        step: check_floating
+      register: floated
 
 - name: Finish
   hosts: localhost

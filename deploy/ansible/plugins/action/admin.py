@@ -5,12 +5,13 @@ import contextlib
 import datetime
 import os
 import secrets
+import socket
 
 from ..module_utils import network
 from ..module_utils.common import CONFIGS, Failure, Json, choose_package, fail_on, has_package, install_packages, write
 from ..module_utils.survey import boot_id
 from ..plugin_utils import backups, certificates, checks, release, rendering
-from ..plugin_utils.site import address
+from ..plugin_utils.site import address, host_of
 from ..plugin_utils.step import Step
 
 
@@ -36,6 +37,7 @@ class ActionModule(Step):
         if installs:
             fail_on(checks.history_problems(self.site, is_new=not self.servers()))
             fail_on(checks.stranger_problems(self.site, surveys, self._listed_nodes()))
+            fail_on([*checks.shut_out_problems(self.site, self._callers()), *self._floating_problems()])
         elif not self.servers():
             raise Failure("these hosts belong to no cluster; run almanac.cluster.site first")
 
@@ -65,6 +67,21 @@ class ActionModule(Step):
         if site.options["restore"] and (not self.servers() or (site.directory / "restoring").exists()):
             backups.begin_restore(site)
 
+    def _floating_problems(self) -> list[str]:
+        chosen = self.site.floating_address
+        return list(checks.floating_problems(chosen, self.floating_surveys())) if chosen else []
+
+    def _callers(self) -> dict[str, list[str]]:
+        """The hosts that call port 8088, with their addresses. That includes the members that the inventory lacks."""
+        site, surveys = self.site, self.registered("surveyed")
+        callers = {host: surveys[host]["sources"] for service in CONFIGS for host in site.groups[service]}
+        with contextlib.suppress(Failure, FileNotFoundError):
+            members = self.cluster().members() if self.servers() and site.options["trusted_networks"] else {}
+            for host in {host_of(node) for nodes in members.values() for node in nodes} - callers.keys():
+                with contextlib.suppress(socket.gaierror):
+                    callers[host] = [str(socket.getaddrinfo(host, None)[0][4][0])]
+        return callers | {"the admin host": network.source_addresses(site.groups["data"])}
+
     def _listed_nodes(self) -> list[str]:
         """Without the tool or a running cluster, every host passes here. add_servers repeats the check."""
         if not self.servers():
@@ -77,6 +94,8 @@ class ActionModule(Step):
     def _prepare_certificates(self) -> None:
         folder, now = self.site.directory, datetime.datetime.now(datetime.timezone.utc).replace(tzinfo=None)
         self.report("created the CA", certificates.ensure_authority(folder, now))
+        if (folder / "authority.key").exists():  # Clients get copies of the file. A supplied one keeps its mode.
+            (folder / "authority.pem").chmod(0o644)
         for host in self.site.hosts:
             aliases, days = self.site.certificate_names(host), self.site.options["certificate_days"]
             self.report(f"issued a certificate for {host}",

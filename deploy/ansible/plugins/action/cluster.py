@@ -7,7 +7,7 @@ from ..module_utils import configs
 from ..module_utils.common import Failure, Json, fail_on, read, wait_until, write
 from ..plugin_utils import accounts, backups, checks, rendering
 from ..plugin_utils.site import address, host_of
-from ..plugin_utils.step import ALERTS, MANUAL, Step
+from ..plugin_utils.step import ALERTS, DASHBOARD, MANUAL, Step
 
 
 class ActionModule(Step):
@@ -69,19 +69,25 @@ class ActionModule(Step):
             self.warn(status.stdout)
         for warning in checks.capacity_warnings(self.registered("surveyed"), cluster.ask("show", "-v")["data"]):
             self.warn(warning)
-        for url in site.client_urls():
+        holders = [host for host in site.groups["balancer"] if site.variables[host]["floated"]["holds"]]
+        if site.floating_address:
+            fail_on(checks.holder_problems(site.floating_address, holders))
+        for url in dict.fromkeys([*site.host_urls(), *site.client_urls()]):
             now = time.time_ns()
             cluster.post(url, "/write", f"almanac_check value=1i {now}", db=site.options["database"], consistency="one")
             if not wait_until(lambda: cluster.query(url, f"SELECT value FROM almanac_check WHERE time = {now}"), 30):
                 raise Failure(f"a query through {url} does not find the point that was just written; run "
                               "influxd-ctl status")
+        name = site.options["failover_name"]
         return {"summary": [
             status.stdout.splitlines()[0],
             f"Clients: {', '.join(site.client_urls())}, with the CA {site.directory}/authority.pem",
+            *(f"The floating address is now on {host}" for host in holders),
+            *([f"Grafana: https://{name}:{site.client_port}"] if name else []),
             f"Users: admin, telegraf (writes) and reader (reads), with passwords in {site.secret_file('USER')}",
             f"Console: https://localhost:8084/ui/, after ssh -L 8084:127.0.0.1:8084 {site.groups['meta'][0]}",
             f"Prometheus: {site.directory}/prometheus.yml",
-            f"Manual: {MANUAL}"]}
+            f"Manual: {MANUAL}", *checks.exposure_warnings(site)]}
 
     def drain(self) -> Json:
         site, cluster, host = self.site, self.cluster(), self.site.options["retire"]
@@ -121,6 +127,7 @@ class ActionModule(Step):
                     write(self.site.directory / "prometheus.yml", rendering.scrape_file(self.site, servers)))
         if not configs.is_edited(read(rules := self.site.directory / ALERTS.name)):
             self.report(f"wrote {rules.name}", write(rules, configs.stamped(ALERTS.read_text(encoding="utf-8"))))
+        self.report(f"wrote {DASHBOARD.name}", write(self.site.directory / DASHBOARD.name, DASHBOARD.read_bytes()))
 
     def _ensure_users(self, grants: dict[str, list[str]]) -> None:
         for change in accounts.ensure(self.site, self.cluster(), grants):

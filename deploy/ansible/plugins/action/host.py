@@ -30,7 +30,9 @@ class ActionModule(Step):
                            ports={service: site.ports(service) for service in services},
                            folders={each: disks.directories(site.settings(self.host, each)) for each in CONFIGS},
                            directory=str(site.directory), authority=read(site.directory / "authority.pem"),
-                           secret=site.secret("internal"), has_password=bool(site.secret("almanac")))
+                           secret=site.secret("internal"), has_password=bool(site.secret("almanac")),
+                           data_hosts=site.groups["data"],
+                           floating_address=site.floating_address if installs and "balancer" in services else "")
         self._fail_on([*(checks.past_problems(found) if installs_data else []), *found["problems"],
                        *checks.clock_problems(sent, found["began"], found["ended"], time.time())])
         if found["has_single_package"] and CONFIGS.keys() & services:
@@ -45,6 +47,12 @@ class ActionModule(Step):
 
     def close_ports(self) -> None:
         self._call("close_ports")
+
+    def guard_port(self) -> None:
+        networks = self.site.options["trusted_networks"] if self.host in self.site.groups["data"] else ()
+        if networks or self.variables["surveyed"]["has_firewall"]:
+            self.report(f"{self.host}: port 8088 now takes connections from {', '.join(networks) or 'any address'}",
+                        self._call("guard_port", networks=networks)["is_changed"])
 
     def compare(self) -> Json:
         found = self._call("compare", wanted=self._wanted())
@@ -76,6 +84,29 @@ class ActionModule(Step):
                    for service, nodes in self.cluster().members().items()}
         found = self._call("balance", files=rendering.balancer(self.site, self.host, members))
         self.report(f"{self.host}: loaded the load balancer's configuration", found["is_changed"])
+
+    def configure_floating(self) -> None:
+        text = self.site.floating_address and rendering.keepalived(self.site, self.host, self.floating_surveys())
+        self.report(f"{self.host}: {'configured' if text else 'removed'} the floating address",
+                    self._call("configure_floating", text=text)["is_changed"])
+
+    def start_floating(self) -> None:
+        if self.site.floating_address:
+            self.report(f"{self.host}: started keepalived", self._call("start_floating")["is_changed"])
+
+    def check_floating(self) -> Json:
+        chosen = self.site.floating_address
+        return self._call("check_floating", address=chosen) if chosen else {"holds": False}
+
+    def hand_over(self) -> None:
+        """The only load balancer keeps the address."""
+        others = [host for host in self.site.groups["balancer"]
+                  if host != self.host and not self.site.mark(host, "retired").exists()]
+        if self.host in self.site.groups["balancer"] and others:
+            found = self._call("hand_over", port=self.site.client_port)
+            self.report(f"{self.host}: handed over the floating address", found["has_moved"])
+            if found["cut"]:
+                self.warn(f"{self.host}: the hand-over has cut {found['cut']} connections whose requests ran too long")
 
     def follow_addresses(self) -> None:
         for host, moved in self._call("follow_addresses")["moved"].items():

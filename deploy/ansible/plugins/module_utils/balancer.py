@@ -8,6 +8,7 @@ import re
 import shlex
 import socket
 import tempfile
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -18,6 +19,8 @@ from .survey import UNITS, is_running, unit_property
 
 SOCKET = "/run/haproxy-influxdb.sock"
 AUTHORITY, CERTIFICATE = "/etc/haproxy/authority.pem", "/etc/haproxy/host.pem"
+#: While this variable of HAProxy is set, each response closes its connection. A reload clears it.
+CLOSING = "proc.almanac_closing"
 _UNIT = UNITS["balancer"]
 _DEFAULTS = "/etc/default/haproxy"
 _DROP_IN = "/etc/systemd/system/haproxy.service.d/almanac.conf"
@@ -141,6 +144,14 @@ def configure(files: dict[str, str]) -> bool:
     _load()
     pending.unlink()
     return True
+
+
+def close_connections() -> None:
+    """Lets each connection end between two requests. The port stays open, so that keepalived keeps the address."""
+    # A busy client could send a request just as HAProxy closes its connection, so first each response asks it to leave.
+    _ask(f"set var {CLOSING} int(1)")
+    time.sleep(1)
+    _load()
 
 
 def _moved_backends() -> Iterator[tuple[Json, str]]:

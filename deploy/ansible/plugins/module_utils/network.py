@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks names and ports from one host."""
 import concurrent.futures
+import contextlib
 import ipaddress
 import socket
 import sys
@@ -32,6 +33,18 @@ def name_problems(names: list[str], own_name: str) -> Iterator[str]:
             continue
         if name != own_name and ipaddress.ip_address(address).is_loopback:
             yield f"the name {name} resolves to the loopback address {address}; correct DNS or /etc/hosts"
+
+
+def source_addresses(names: list[str]) -> list[str]:
+    """The addresses from which this host calls those hosts. A datagram socket sends nothing when it connects."""
+    sources = set()
+    for name in names:
+        with contextlib.suppress(socket.gaierror):
+            for family, kind, _, _, target in socket.getaddrinfo(name, 8088, type=socket.SOCK_DGRAM):
+                with contextlib.suppress(OSError), socket.socket(family, kind) as link:
+                    link.connect(target)
+                    sources.add(link.getsockname()[0].partition("%")[0])
+    return sorted(source for source in sources if not ipaddress.ip_address(source).is_loopback)
 
 
 def connection_error(host: str, port: int) -> OSError | None:

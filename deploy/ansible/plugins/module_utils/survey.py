@@ -5,7 +5,7 @@ import json
 from collections.abc import Iterator
 from pathlib import Path
 
-from . import configs, disks, network
+from . import configs, disks, firewall, floating, network
 from .common import (AUTHORITY, BALANCER_CONFIG, CONFIGS, Failure, Json, attempt, choose_package, installed_version,
                      read, run)
 
@@ -105,4 +105,6 @@ def survey(request: Json) -> Json:
                 unused_ports.append(port)
     return {"problems": problems, "members": members, "boot_id": boot_id(), "unused_ports": unused_ports,
             "open_ports": listening + unused_ports, "disk": disk, "has_single_package": _has_single_package(),
+            "sources": network.source_addresses(request["data_hosts"]), "has_firewall": firewall.is_installed(),
+            "floating": floating.survey(request["floating_address"]) if request["floating_address"] else {},
             "packages": {package["name"]: package["path"] for package in packages}}

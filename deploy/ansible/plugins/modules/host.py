@@ -8,7 +8,7 @@ import time
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils import balancer, network, services, survey
+from ..module_utils import balancer, firewall, floating, network, services, survey
 from ..module_utils.common import CONFIGS, Failure, Json, wait_until
 
 DOCUMENTATION = """
@@ -51,9 +51,21 @@ def perform(step: str, service: str, request: Json) -> Json:
         return {"is_changed": balancer.configure(request["files"])}
     if step == "follow_addresses":
         return {"moved": balancer.follow_addresses()}
+    if step == "guard_port":
+        return {"is_changed": firewall.configure(request["networks"])}
+    if step == "configure_floating":
+        return {"is_changed": floating.configure(request["text"])}
+    if step == "start_floating":
+        return {"is_changed": floating.start()}
+    if step == "check_floating":
+        return {"holds": floating.holds_after_election(request["address"])}
+    if step == "hand_over":
+        return floating.hand_over(request["port"], balancer.close_connections)
     if step == "retire":
+        floating.remove()
         if nodes := [name for name in request["services"] if name in CONFIGS]:
             services.retire(nodes, request["directory"])
+        firewall.remove()
         return {"kept": list(balancer.retire(request["directory"])) if "balancer" in request["services"] else []}
     if step == "open_ports":
         network.open_ports(request["ports"])

@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Judges what the hosts have reported, before anything changes."""
+import ipaddress
 from collections.abc import Iterator
 
 from ..module_utils.common import Json, read
@@ -52,6 +53,44 @@ def membership_problems(site: Site, surveys: dict[str, Json]) -> Iterator[str]:
     if not servers and (nodes := members(surveys, "data")):
         yield (f"the data nodes {', '.join(nodes)} belong to a cluster, but no host in almanac_meta does; list its "
                "meta servers, or see recovery.md in the manual")
+
+
+def shut_out_problems(site: Site, callers: dict[str, list[str]]) -> Iterator[str]:
+    """`callers` has the addresses from which each host connects to port 8088."""
+    networks = list(map(ipaddress.ip_network, site.options["trusted_networks"]))
+    for caller, sources in callers.items():
+        for source in sources:
+            if networks and not any(ipaddress.ip_address(source) in network for network in networks):
+                yield (f"almanac_trusted_networks would shut out {caller}, which calls the data nodes from {source}; "
+                       "add that address or its network")
+
+
+def floating_problems(address: str, surveys: dict[str, Json]) -> Iterator[str]:
+    """`surveys` are the results of floating.survey on the load balancers."""
+    ours = {hardware for found in surveys.values() if found["is_configured"] for hardware in found["hardware"]}
+    users = [*(host for host, found in surveys.items() if found["holds"] and not found["is_configured"]),
+             *(f"the host with the hardware address {hardware}" for found in surveys.values()
+               for hardware in found["claimants"] if hardware not in ours)]
+    if users:
+        yield f"almanac_floating_address is {address}, but {users[0]} already uses it; choose a free address"
+
+
+def holder_problems(address: str, holders: list[str]) -> Iterator[str]:
+    if not holders:
+        yield f"no load balancer holds the floating address {address}; see journalctl -u almanac-keepalived on each"
+    elif len(holders) > 1:
+        yield (f"{' and '.join(holders)} hold the floating address {address} at the same time; let the firewalls pass "
+               "VRRP, which is IP protocol 112, between them")
+
+
+def exposure_warnings(site: Site) -> Iterator[str]:
+    """For the last lines of a run."""
+    if not site.options["failover_name"] and not (site.floating_address and len(site.groups["balancer"]) > 1):
+        yield ("WARNING: Grafana has no fail-over, because its one URL depends on one host; see "
+               "production.md#give-clients-one-address in the manual")
+    if not site.options["trusted_networks"]:
+        yield ("WARNING: port 8088 of the data nodes reads and deletes points without a password; unless your own "
+               "firewall guards it, set almanac_trusted_networks")
 
 
 def past_problems(found: Json) -> Iterator[str]:

@@ -1,13 +1,15 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Makes each host's files from the examples in the package almanac-ctl. The collection has no templates of them."""
+import base64
+import hashlib
 import re
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
 from ..module_utils import balancer as haproxy
-from ..module_utils import configs, disks
+from ..module_utils import configs, disks, floating
 from ..module_utils.common import (AUTHORITY, BALANCER_CONFIG, CONFIGS, DATA_UNIT, REPAIR_SCRIPT, Failure, Json,
                                    attempt, read, write)
 from ..module_utils.services import digest
@@ -22,6 +24,18 @@ _BALANCER_SOCKET = f"""
 # Through this socket, the playbooks check the servers above and update their addresses.
 global
   stats socket {haproxy.SOCKET} mode 600 level admin
+"""
+_METRICS_PATH = "/balancer-metrics"
+_CLOSING_RULE = f"""\
+  # For the hand-over of the floating address.
+  http-after-response set-header Connection close if {{ var({haproxy.CLOSING}) -m found }}
+"""
+_MONITOR = f"""
+# For keepalived, which prefers a host that has a data node.
+frontend data-monitor
+  bind 127.0.0.1:{floating.MONITOR_PORT}
+  monitor-uri /
+  monitor fail if {{ nbsrv(data) eq 0 }}
 """
 
 
@@ -64,29 +78,66 @@ def node(site: Site, host: str, service: str) -> Json:
     return wanted
 
 
+def _metrics_rules(site: Site) -> str:
+    """The exporter is on the clients' port, so a scrape takes their path. The host gets only a hash of the password."""
+    if not (password := site.secret("prometheus")):
+        return ""
+    expected = hashlib.sha256(b"Basic " + base64.b64encode(f"prometheus:{password}".encode())).hexdigest()
+    return f"""\
+  # HAProxy's own exporter, for the user prometheus.
+  acl is_scrape path {_METRICS_PATH}
+  acl is_prometheus req.fhdr(authorization),sha2(256),hex -m str -i {expected}
+  http-request auth if is_scrape !is_prometheus
+  http-request use-service prometheus-exporter if is_scrape
+"""
+
+
 def balancer(site: Site, host: str, members: dict[str, list[str]]) -> dict[str, str]:
     """The files of a load balancer. `members` has the addresses of the cluster's nodes."""
     def servers(match: re.Match[str]) -> str:
         return "".join(match[1].replace(match[2] + "1", host_of(each)) for each in sorted(members[match[2]]))
     text = re.sub(r"(  server (data|meta)1\b.*\n)(  server .*\n)*", servers, example(site, "haproxy.cfg"))
-    text = text.replace("bind :8086 ", f"bind :{site.client_port} ") + _BALANCER_SOCKET
+    rules = _metrics_rules(site) + (_CLOSING_RULE if site.floating_address else "")
+    text = re.sub(r"bind :8086 (.*\n)", lambda match: f"bind :{site.client_port} {match[1]}{rules}", text)
+    text += (_MONITOR if site.floating_address else "") + _BALANCER_SOCKET
     return {BALANCER_CONFIG: configs.stamped(text), haproxy.AUTHORITY: read(site.directory / "authority.pem"),
             haproxy.CERTIFICATE: "\n".join(read(site.directory / host / name) for name in ("host.crt", "host.key"))}
 
 
+def keepalived(site: Site, host: str, surveys: dict[str, Json]) -> str:
+    """`surveys` are those of floating.survey. With unicast, only the router ids on these hosts can collide."""
+    taken = {each for found in surveys.values() for each in found["router_ids"]}
+    router_id = next(each for each in range(255, 0, -1) if each not in taken)
+    peers = [found["source"] for other, found in surveys.items() if other != host]
+    return floating.configuration(site.floating_address, site.client_port, router_id, surveys[host], peers)
+
+
 def scrape_file(site: Site, servers: list[str]) -> str:
+    balancers = [f"{host}:{site.client_port}" for host in site.groups["balancer"]
+                 if not site.mark(host, "retired").exists()]
+    access = f"""\
+    scrape_interval: 15s
+    scheme: https
+    tls_config: {{ca_file: authority.pem}}
+    basic_auth: {{username: prometheus, password_file: {site.secret_file("prometheus").name}}}"""
     return f"""\
 # For Prometheus. Its user must be able to read alerts.yml, authority.pem and prometheus.secret next to this file.
 # See production.md#set-up-prometheus in the manual.
 rule_files: [alerts.yml]
+alerting:
+  alertmanagers:
+    - static_configs:
+        - targets: ["127.0.0.1:9093"]
 scrape_configs:
   - job_name: almanac
-    scrape_interval: 15s
-    scheme: https
-    tls_config: {{ca_file: authority.pem}}
-    basic_auth: {{username: prometheus, password_file: {site.secret_file("prometheus").name}}}
+{access}
     static_configs:
       - targets: {configs.literal(sorted(servers))}
+  - job_name: haproxy-almanac
+{access}
+    metrics_path: {_METRICS_PATH}
+    static_configs:
+      - targets: {configs.literal(balancers)}
 """
 
 

@@ -17,7 +17,8 @@ DEFAULTS: Json = {
     "almanac_directory": "/root/cluster", "almanac_release": "release", "almanac_influxd": "influxd",
     "almanac_database": "telegraf", "almanac_gateways": True, "almanac_balancer_port": 0,
     "almanac_certificate_days": 365, "almanac_wait_minutes": 10, "almanac_drain_minutes": 120,
-    "almanac_refusal": True, "almanac_restore": "", "almanac_retire": ""}
+    "almanac_refusal": True, "almanac_restore": "", "almanac_retire": "",
+    "almanac_floating_address": "", "almanac_failover_name": "", "almanac_trusted_networks": ()}
 HOST_VARIABLES = ("almanac_meta_settings", "almanac_data_settings", "almanac_certificate_names", "almanac_tie_breaker")
 _PORTS = {"meta": [8091, 8089], "data": [8088, 8086]}
 #: The playbooks rely on these keys.
@@ -39,11 +40,28 @@ def _boolean(name: str, value: Any) -> bool:
     return text in ("true", "yes")
 
 
+def _words(value: Any) -> list[str]:
+    return list(map(str, value)) if isinstance(value, list) else str(value).replace(",", " ").split()
+
+
+def _networks(name: str, value: Any) -> tuple[str, ...]:
+    advice = f"{name} must list networks or addresses, such as [192.0.2.0/24, 198.51.100.7]"
+    try:
+        networks = tuple(str(ipaddress.ip_network(word)) for word in _words(value))
+    except ValueError as error:
+        raise Failure(f"{advice}: {error}") from error
+    if not networks or "%" in "".join(networks):
+        raise Failure(advice)
+    return networks
+
+
 def _typed(name: str, value: Any) -> Any:
     """`-e name=value` and INI files give every value as text."""
     default, text = DEFAULTS[name], str(value)
     if isinstance(default, bool):
         return _boolean(name, value)
+    if isinstance(default, tuple):
+        return _networks(name, value)
     if isinstance(default, int):
         if not text.isdecimal() or not 0 < int(text) < 65536:
             raise Failure(f"{name} must be a whole number from 1 to 65535")
@@ -105,6 +123,8 @@ class Site:
         self.client_port: int = self.options["balancer_port"] or (9086 if 8086 in taken else 8086)
         if self.client_port in taken:
             raise Failure(f"almanac_balancer_port is {self.client_port}, which a node on the same host needs")
+        self.floating_address: str = self.options["floating_address"]
+        fail_on(self._failover_problems())
 
     def services(self, host: str) -> list[str]:
         return [service for service in SERVICES if host in self.groups[service]]
@@ -113,6 +133,9 @@ class Site:
         return _PORTS.get(service, [self.client_port])
 
     def client_urls(self) -> list[str]:
+        return [f"https://{self.floating_address}:{self.client_port}"] if self.floating_address else self.host_urls()
+
+    def host_urls(self) -> list[str]:
         return ([f"https://{host}:{self.client_port}" for host in self.groups["balancer"]]
                 or [f"https://{host}:8086" for host in self.groups["data"]])
 
@@ -133,11 +156,11 @@ class Site:
 
     def certificate_names(self, host: str) -> list[str]:
         """The further names and addresses by which clients reach the host."""
-        given = self.variables[host].get("almanac_certificate_names") or []
-        names = list(map(str, given)) if isinstance(given, list) else str(given).replace(",", " ").split()
+        names = _words(self.variables[host].get("almanac_certificate_names") or [])
         fail_on(f"almanac_certificate_names has {name!r}; list DNS names and IP addresses, without a scheme or a port"
                 for name in names if not is_ip_address(name) and not _is_dns_name(name.removeprefix("*.")))
-        return names
+        shared = [self.floating_address, self.options["failover_name"]] if host in self.groups["balancer"] else []
+        return [*names, *filter(None, shared)]
 
     def secret_file(self, name: str) -> Path:
         return self.directory / f"{name}.secret"
@@ -175,6 +198,15 @@ class Site:
             yield from _unknown("variable", self.variables[host], [*DEFAULTS, *HOST_VARIABLES])
             if self._is_tie_breaker(host) and host not in self.groups["meta"]:
                 yield f"{host} has almanac_tie_breaker, but is not in almanac_meta; set it only for a meta server"
+
+    def _failover_problems(self) -> Iterator[str]:
+        floating, name = self.floating_address, self.options["failover_name"]
+        if floating and (not is_ip_address(floating) or ":" in floating or ipaddress.ip_address(floating).is_loopback):
+            yield "almanac_floating_address must be one IPv4 address without a prefix length, such as 192.0.2.10"
+        if name and not is_ip_address(name) and not _is_dns_name(name):
+            yield "almanac_failover_name must be a DNS name or an IP address, without a scheme or a port"
+        if (floating or name) and not self.groups["balancer"]:
+            yield f"almanac_{'floating_address' if floating else 'failover_name'} needs hosts in almanac_balancer"
 
     def _shared(self, name: str) -> Any:
         values = {_typed(name, given[name]) if name in given else DEFAULTS[name] for given in self.variables.values()}

@@ -16,9 +16,10 @@ from . import checks
 from .cluster import Cluster
 from .site import Site
 
-#: scripts/pack_collection adds the manual and the alert rules.
+#: scripts/pack_collection adds the manual, the alert rules and the dashboard.
 MANUAL = Path(__file__).parents[2] / "docs"
 ALERTS = Path(__file__).parents[2] / "playbooks/files/alerts.yml"
+DASHBOARD = ALERTS.with_name("dashboard.json")
 
 
 class Step(ActionBase):  # type: ignore[misc]
@@ -60,6 +61,9 @@ class Step(ActionBase):  # type: ignore[misc]
 
     def registered(self, name: str) -> dict[str, Json]:
         return {host: self.site.variables[host][name] for host in self.site.hosts}
+
+    def floating_surveys(self) -> dict[str, Json]:
+        return {host: self.site.variables[host]["surveyed"]["floating"] for host in self.site.groups["balancer"]}
 
     def servers(self) -> list[str]:
         """The hosts whose servers were members when the run began."""

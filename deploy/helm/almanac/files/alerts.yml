@@ -88,6 +88,18 @@ groups:
             server's certificate.
           command: influxd-ctl raft
 
+      # The playbook's prometheus.yml has this job, which scrapes HAProxy's own exporter on the clients' port.
+      - alert: AlmanacLoadBalancerDown
+        expr: up{job=~"haproxy-almanac.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Load balancer {{ $labels.instance }} cannot be scraped"
+          description: >-
+            Run the command on that host. If HAProxy runs, check its certificate, and that Prometheus has the password
+            that the playbook last saw in prometheus.secret.
+          command: systemctl status haproxy
+
       # Silent while failed scrapes account for all unreachable members: AlmanacServerDown reports those.
       - alert: AlmanacMemberUnreachable
         expr: >-
