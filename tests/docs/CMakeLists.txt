@@ -10,6 +10,10 @@ almanac_test_row(docs_quick_start_test TIER quick TIMEOUT 180 LABELS cluster
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/quick_start_test.py
           --bin $<TARGET_FILE_DIR:influxd-meta>
           --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>)
+almanac_test_row(trial_mishaps_test TIER slow TIMEOUT 300 LABELS cluster
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/quick_start_test.py Mishaps
+          --bin $<TARGET_FILE_DIR:influxd-meta>
+          --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>)
 
 if(NOT ALMANAC_SANITIZE)
   almanac_test_row(docs_readme_packages_test TIER release TIMEOUT 900 MAY_SKIP LABELS cluster

@@ -109,7 +109,7 @@ class FromPackages(unittest.TestCase):
                 *enter, "--setuid=4242", "--setgid=4242"])
 
 
-class Trial(unittest.TestCase):
+class TrialCase(unittest.TestCase):
     def setUp(self):
         self.shell = self.enterContext(trial_shell())
 
@@ -119,6 +119,8 @@ class Trial(unittest.TestCase):
     def assert_refused(self, arguments, status, text):
         self.assertRegex(self.run_commands(f"almanac-trial {arguments} || echo $?"), rf"(?s){text}.*\n{status}\n$")
 
+
+class Trial(TrialCase):
     def test_keeps_its_points_through_restarts_and_ignores_the_callers_settings(self):
         self.run_commands("almanac-trial start -net 127.0.9\n"
                           "curl -fsS 127.0.9.1:28086/query -d 'q=CREATE DATABASE db'\n"
@@ -158,6 +160,10 @@ class Trial(unittest.TestCase):
     def test_a_failed_start_leaves_no_process(self):
         self.assert_refused("start -net 127.0.7 -influxd false", 1, "data. has exited")
         self.assertEqual(self.run_commands("almanac-trial status").count(" down "), 5)
+
+
+class Mishaps(TrialCase):
+    """Each case starts clusters, so these are not in the quick tier."""
 
     def test_ctrl_c_for_the_caller_leaves_the_cluster(self):
         self.run_commands("trap : INT; almanac-trial start; kill -s INT 0")
