@@ -58,11 +58,14 @@ class ThreeHosts(Hosts, unittest.TestCase):
     def miss_writes(self):
         """A write returns before its handoff is on the disk."""
         self.x.kill()
+        queues = Path(self.y.root, "hh")
+
+        def size():
+            return sum(path.stat().st_size for path in queues.glob("*/*/*"))
+        before = size()
         self.y.write(PAIR, lines(range(self.written, self.written + 500)))
         self.written += 500
-        queues = Path(self.y.root, "hh", str(self.cluster.node_id(self.x)))
-        pc.wait_for("y queues the points", lambda: any(
-            path.stat().st_size > 5000 and time.time() - path.stat().st_mtime < 10 for path in queues.glob("*/*")))
+        pc.wait_for("y queues the points", lambda: size() > before + 5000)
 
     def reason(self, node):
         server = self.cluster.leader(self.live_servers(), seconds=30)
@@ -80,11 +83,25 @@ class ThreeHosts(Hosts, unittest.TestCase):
         self.assertGreater(self.x.gateway.metrics()["shards_behind"], 0)
         self.assertEqual(self.y.gateway.metrics()["shards_behind"], 0)
 
+    def assert_admitted_without_a_leader(self, nodes):
+        """A server answers from its record for ten seconds."""
+        leader = self.cluster.leader(self.live_servers())
+        self.dead.add(leader)
+        leader.kill()
+        ending = time.monotonic() + 3
+        try:
+            while time.monotonic() < ending:
+                self.assertEqual([node for node in (self.x, self.y) if self.readiness(node)], nodes)
+                time.sleep(0.2)
+        finally:
+            leader.start()
+            self.dead.remove(leader)
+
     def wait_both_serve(self, what, seconds):
         began = time.monotonic()
         pc.wait_for(what, lambda: self.reasons() == ["ok", "ok"], seconds, 0.3)
         print(f"{what}: both nodes get clients after {time.monotonic() - began:.1f} s", flush=True)
-        self.cluster.wait_for_count(PAIR, self.written)
+        self.assertEqual([node.count(PAIR) for node in (self.x, self.y)], [self.written] * 2)
 
     def cut_the_site_while_x_is_away(self):
         self.miss_writes()
@@ -97,9 +114,11 @@ class ThreeHosts(Hosts, unittest.TestCase):
                 process.kill()
             self.server_of(node).start(wait=False)
         self.cluster.leader([self.server_of(self.x), self.server_of(self.y)], seconds=60)
-        for node in (self.x, self.y):
-            node.start()
-            self.dead -= {node, self.server_of(node)}
+        self.y.start()
+        # A queue that is neither written nor tried after its sender's start soon counts as empty.
+        self.miss_writes()
+        self.x.start()
+        self.dead = {self.off, self.server_of(self.off)}
 
     def check_the_complete_node_gets_the_clients(self):
         pc.wait_for("y gets the clients", lambda: self.reasons() == ["catching-up", "last"]
@@ -108,6 +127,7 @@ class ThreeHosts(Hosts, unittest.TestCase):
         other = next(server for server in self.live_servers() if server is not self.cluster.leader(self.live_servers()))
         self.assertEqual(self.ctl("transfer-leader", other.http).returncode, 0)
         self.assert_only_y_serves("last", 4)
+        self.assert_admitted_without_a_leader([self.y])
 
     def check_the_status(self):
         self.cluster.wait_for_count(PAIR, self.written, 3 * RETRY_SECONDS)
@@ -131,20 +151,14 @@ class ThreeHosts(Hosts, unittest.TestCase):
         self.assertTrue(data_node.continuous_query_runners([self.x, self.y], 60))
 
     def check_no_node_is_barred_without_a_leader(self):
-        leader = self.cluster.leader(self.live_servers())
-        self.dead.add(leader)
-        leader.kill()
-        for _ in range(10):
-            self.assertTrue(self.readiness(self.x) and self.readiness(self.y))
-            time.sleep(0.3)
-        leader.start()
-        self.dead.remove(leader)
+        self.assert_admitted_without_a_leader([self.x, self.y])
 
     def check_a_new_backlog_still_bars_the_node(self):
-        self.miss_writes()
         # The sender's timer starts again, so the queue lasts for RETRY_SECONDS.
         self.y.kill()
         self.y.start()
+        self.wait_both_serve("after the sender's restart", 30)
+        self.miss_writes()
         self.x.start()
         pc.wait_for("x is barred", lambda: self.reasons() == ["catching-up", "ok"]
                     and self.x.gateway.metrics()["shards_behind"], 15, 0.2)
