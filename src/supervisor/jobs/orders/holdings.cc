@@ -90,10 +90,10 @@ class Surveyor {
     for (const fitness::JudgedCopy& copy : shard.copies) {
       if (IsFit(copy.conditions, fitness::Purpose::kStandIn)) return false;
       const auto others = copy.conditions.Without({kCatchingUp, kOverdue, kBehind, kQueued});
-      is_awaited = is_awaited || (IsFit(others, fitness::Purpose::kStandIn) && HasPoints(shard) &&
-                                  std::ranges::count(copy.node->silent_senders, node_.tcp_address));
+      const bool is_owed = std::ranges::count(copy.node->silent_senders, node_.tcp_address) > 0;
+      is_awaited = is_awaited || (is_owed && IsFit(others, fitness::Purpose::kStandIn));
     }
-    return is_awaited;
+    return is_awaited && HasPoints(shard);
   }
 
   void AddTask(ShardId shard, bool is_owner) {
