@@ -30,7 +30,7 @@ OUTAGE_SECONDS = 40
 #: The shipped telegraf.conf has the first timeout.
 WRITE_TIMEOUT, QUERY_TIMEOUT = 15, 30
 #: A query must have each point that was acknowledged this long before it began.
-FRESH_SECONDS = 2
+FRESH_SECONDS = 0.5
 #: The requests of two seconds.
 SCHEDULE = ("write", "select") * 10 + ("create",)
 
@@ -183,6 +183,9 @@ class WithGateways(ThreeHosts):  # type: ignore[misc]
             for host in hosts:
                 host.shell("systemctl --no-block start influxd-meta")
         self.measure("quorum", lose)
+
+    def test_6_restart(self) -> None:
+        self.measure("restart", lambda victim: self.hosts[victim].shell("systemctl restart influxdb"))
 
 
 class WithoutGateways(WithGateways):
