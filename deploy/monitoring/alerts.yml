@@ -222,7 +222,7 @@ groups:
         annotations:
           summary: "Data node {{ $labels.address }} has {{ $value | humanize1024 }}B of undelivered handoff"
           description: >-
-            Queries on the receiving nodes miss these points, and the sender drops them at its max-age. Start the
+            Queries on the receiving nodes miss these points, and a full queue drops further ones. Start the
             receivers, or check the network between the nodes.
           command: influxd-ctl status
 

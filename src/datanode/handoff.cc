@@ -218,10 +218,12 @@ NodeStatistics HandoffProbe::WithoutEmptyQueues(NodeStatistics statistics,
       for (auto& [key, queue] : queues) queue.is_position_hidden = queue.is_unused();
     }
   }
-  statistics.handoff.omits_empty_queues = std::erase_if(queues, is_empty) > 0;
+  for (const auto& queue : queues) {
+    if (is_empty(queue)) statistics.empty_queues[queue.first] = queue.second.disk_bytes;
+  }
+  const bool omits_any = std::erase_if(queues, is_empty) > 0;
   lock.lock();
-  if (statistics.handoff.omits_empty_queues && known.started != 0)
-    empty_[address] = std::move(known);
+  if (omits_any && known.started != 0) empty_[address] = std::move(known);
   return statistics;
 }
 

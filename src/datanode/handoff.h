@@ -35,7 +35,15 @@ struct Deliveries {
   /// The queue is still unused long after the node's start, so it is probably empty. Its read
   /// position would prove that, but the node shows the position only to an admin.
   bool is_position_hidden = false;
+  std::uint64_t writes = 0;  ///< Like the bytes and the points written, they include lost ones.
+  std::uint64_t points_written = 0;
+  std::uint64_t points_read = 0;
 
+  /// False if a counter has fallen, so the node has purged that queue and opened this one.
+  [[nodiscard]] bool Continues(const Deliveries& earlier) const {
+    return succeeded >= earlier.succeeded && failed >= earlier.failed &&
+           bytes_written >= earlier.bytes_written;
+  }
   [[nodiscard]] bool is_unused() const { return succeeded + failed + bytes_written == 0; }
 };
 
@@ -62,9 +70,8 @@ struct HandoffQueues {
   /// Why the state is not kListed.
   std::string reason;
   bool is_too_large = false;  ///< kHidden: the statistics exceed a limit, and no setting helps.
-  bool omits_empty_queues = false;
 
-  /// Whether the node may hold points for that copy. Only the end of a queue proves its delivery.
+  /// Whether the node may hold points for that copy. A listed queue may always hold some.
   [[nodiscard]] bool HasQueueFor(NodeId target, ShardId shard) const {
     return queues.contains({target, shard});
   }
@@ -113,6 +120,7 @@ struct NodeStatistics {
   /// Of the HTTP port. It is also set if the node hides its statistics.
   std::optional<WallTime> certificate_expiry{};
   std::uint64_t failed_runs = 0;  ///< Of continuous queries.
+  QueueSizes empty_queues{};      ///< Those that `handoff.queues` omits.
 
   [[nodiscard]] bool is_listed() const { return handoff.state == HandoffQueues::State::kListed; }
   /// Null if the node has no such copy.

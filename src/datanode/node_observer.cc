@@ -42,8 +42,7 @@ Duration PauseAfter(const HeldShards& /*listing*/, Duration cost) {
   return std::min<Duration>(cost * kPauseToCallRatio, kListingPauseMax);
 }
 Duration PauseAfter(const NodeStatistics& statistics, Duration cost) {
-  const bool has_queues =
-      !statistics.handoff.queues.empty() || statistics.handoff.omits_empty_queues;
+  const bool has_queues = !statistics.handoff.queues.empty() || !statistics.empty_queues.empty();
   return std::max<Duration>(cost * kPauseToCallRatio, has_queues ? kPauseWithQueues : Duration());
 }
 
@@ -157,13 +156,27 @@ Result<Observed<NodeStatistics>> NodeObserver::Read(const NodeAddresses& address
           {HandoffQueues::State::kHidden, {}, address + " is not a data node of the cluster"}};
     }
     const auto shards = listed ? std::ssize(*listed) : 0;
-    return calls_.Read(addresses.http, kStatisticsPatience + shards * kPatiencePerShard, stop);
+    NodeStatistics best;
+    for (const std::string& http : HttpAddressesOf(addresses)) {
+      NodeStatistics read =
+          calls_.Read(http, kStatisticsPatience + shards * kPatiencePerShard, stop);
+      if (read.is_listed()) return read;
+      if (best.handoff.state == HandoffQueues::State::kUnreachable) best = std::move(read);
+    }
+    return best;
   });
   if (seen && before.value && seen->value->is_listed() && seen->incarnation == before.incarnation &&
       StartOf(*seen->value) != StartOf(*before.value)) {
     Unlink(address);  // The node has restarted, although the connection looks open.
   }
   return seen;
+}
+
+// A node on this host may still listen only on loopback, or have a certificate only for its name.
+std::vector<std::string> NodeObserver::HttpAddressesOf(const NodeAddresses& addresses) const {
+  const std::string remote = RemoteHttpAddress(addresses);
+  if (remote == addresses.http || !calls_.IsLocal(addresses.tcp)) return {remote};
+  return {addresses.http, remote};
 }
 
 Incarnation NodeObserver::Link(const std::string& address) {

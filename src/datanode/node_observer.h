@@ -22,13 +22,9 @@
 #include "base/os/waiting.h"
 #include "datanode/client.h"
 #include "datanode/handoff.h"
+#include "datanode/http_address.h"
 
 namespace almanac::datanode {
-
-struct NodeAddresses {
-  std::string tcp;
-  std::string http;
-};
 
 /// Returns the cluster's present data nodes. Thread-safe.
 using NodeDirectory = std::function<std::vector<NodeAddresses>()>;
@@ -53,6 +49,8 @@ class NodeCalls {
   [[nodiscard]] virtual std::unique_ptr<Connection> Connect(const std::string& /*tcp_address*/) {
     return nullptr;
   }
+  /// As IsOnThisHost().
+  [[nodiscard]] virtual bool IsLocal(const std::string& /*tcp_address*/) { return false; }
 };
 
 class NetworkNodeCalls final : public NodeCalls {
@@ -70,6 +68,9 @@ class NetworkNodeCalls final : public NodeCalls {
     return probe_.ReadStatistics(http_address, stop, patience);
   }
   [[nodiscard]] std::unique_ptr<Connection> Connect(const std::string& tcp_address) override;
+  [[nodiscard]] bool IsLocal(const std::string& tcp_address) override {
+    return IsOnThisHost(tcp_address);
+  }
 
  private:
   const Client client_;
@@ -114,6 +115,10 @@ class NodeObserver {
   /// The same for a node that may have left the directory.
   [[nodiscard]] Result<Observed<NodeStatistics>> Read(const NodeAddresses& addresses, Instant since,
                                                       const std::stop_token& stop);
+
+  /// Where to try the node's HTTP port, in order. A recorded loopback address is included only if
+  /// the node is on this host, or if its TCP address is a loopback address too.
+  [[nodiscard]] std::vector<std::string> HttpAddressesOf(const NodeAddresses& addresses) const;
 
   /// Returns the node's incarnation. If the incarnation is unknown, it first connects to the node.
   Incarnation Link(const std::string& address);

@@ -119,7 +119,10 @@ bool ReadQueue(const Statistic& entry, QueueList* queues) {
       .dropped = entry.Value("writeDropped") + entry.Value("writeBlocked"),
       .bytes_written = entry.Value("bytesWritten"),
       .bytes_read = entry.Value("bytesRead"),
-      .disk_bytes = entry.Value("queueBytes")};
+      .disk_bytes = entry.Value("queueBytes"),
+      .writes = entry.Value("writeShardReq"),
+      .points_written = entry.Value("writeShardReqPoints"),
+      .points_read = entry.Value("writeNodeReqPoints")};
   return node && shard;
 }
 

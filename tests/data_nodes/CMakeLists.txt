@@ -148,6 +148,7 @@ almanac_scenario(catching_up_test TIMEOUT 900 FAKE all REAL release)
 almanac_scenario(continuous_queries_test TIMEOUT 1800 FAKE ci REAL release)
 almanac_scenario(former_holders_test TIMEOUT 900 FAKE release REAL release)
 almanac_scenario(haproxy_test TIMEOUT 600 FAKE all REAL release)
+almanac_scenario(lost_handoff_test TIMEOUT 3600 FAKE all REAL release)
 almanac_scenario(maintenance_test TIMEOUT 900 FAKE ci REAL release)
 almanac_scenario(missed_writes_test TIMEOUT 600 FAKE all REAL release)
 almanac_scenario(rare_runs_test TIMEOUT 900 FAKE release REAL release)
@@ -199,6 +200,7 @@ endif()
 almanac_scenario(verification_test TIMEOUT 900 FAKE release REAL release FAKE_PRESETS release tsan ARGS ${cases})
 almanac_scenario(wide_test TIMEOUT 900 FAKE all REAL release)
 # The fake computes no continuous queries.
+almanac_scenario(loopback_address_test TIMEOUT 300 FAKE all REAL release)
 almanac_scenario(ordinary_life_test TIMEOUT 1500 REAL release)
 
 # sweeps/

@@ -296,8 +296,8 @@ void AddStalledHandoff(const supervisor::CensusReport& census,
                       ", whose queries miss them",
               .advice = "check the receiving node's log and disk, and the network between the two; "
                         "if the sender's retry-max-interval is not below its purge-interval, it "
-                        "has stopped retrying: restart it. It drops queued points after its "
-                        "max-age, and queues no more once it reaches its max-size"});
+                        "has stopped retrying: restart it. It drops further writes once a shard's "
+                        "queue reaches max-size, or its volume is full"});
   }
 }
 
@@ -338,11 +338,12 @@ void AddDroppedHandoff(const supervisor::fitness::Judge& judge, std::vector<Heal
   }
   if (dropped.empty()) return;
   const std::vector<ShardId> shards(dropped.begin(), dropped.end());
-  out->push_back({.code = "handoff-dropped",
-                  .text = "a full or overloaded handoff queue has dropped writes to " +
-                          supervisor::NameShards(shards) + ", so a replica may lack points",
-                  .advice = "once every owner takes writes again, merge the replicas; this also "
-                            "brings back points whose deletion one replica missed"});
+  out->push_back(
+      {.code = "handoff-dropped",
+       .text = "a handoff queue has dropped writes to " + supervisor::NameShards(shards) +
+               ", or has ended without proof of its delivery, so a replica may lack points",
+       .advice = "once every owner takes writes again, merge the replicas; this also "
+                 "brings back points whose deletion one replica missed"});
   for (std::size_t i = 0; i < std::min(shards.size(), kNodeReasonsMax); ++i) {
     out->back().commands.push_back("influxd-ctl entropy repair " +
                                    std::to_string(shards[i].value()));

@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "base/os/await.h"
+#include "datanode/http_address.h"
 #include "model/lookups.h"
 #include "store/execute_and_wait.h"
 
@@ -128,8 +129,11 @@ Status DataNodes::Unregister(const model::Node& node, const model::Origin& origi
   const bool is_deleted = deleted || (deleted.error().code == ErrorCode::kUnknownOutcome &&
                                       AwaitListed(node.id, false, kOutcomePatience));
   if (!is_deleted) return tl::unexpected(deleted.error());
+  // Several nodes can have registered the same loopback address.
+  const std::string http = datanode::RemoteHttpAddress({node.tcp_address, node.http_address});
   const auto is_same = [&](const model::Node& other) {
-    return other.http_address == node.http_address || other.tcp_address == node.tcp_address;
+    return datanode::RemoteHttpAddress({other.tcp_address, other.http_address}) == http ||
+           other.tcp_address == node.tcp_address;
   };
   if (std::ranges::any_of(DataNodesOf(*env_.store.view()->cluster), is_same)) {
     return Fail(ErrorCode::kInternal, "unable to drop the node in a cluster");

@@ -117,9 +117,14 @@ std::map<ShardId, double> ActivityWatch::WatchedNode::ShardRates() const {
   return rates;
 }
 
+HandoffLosses& ActivityWatch::LossesOf(Readings* readings, const CensusReport& report) const {
+  if (!readings->losses) readings->losses.emplace(*report.cluster, is_periodic_);
+  return *readings->losses;
+}
+
 void ActivityWatch::Observe(Readings* readings, NodeId node, datanode::NodeStatistics statistics,
                             const CallTiming& timing, const CensusReport& report) {
-  WatchedNode& watched = (*readings)[node];
+  WatchedNode& watched = readings->nodes[node];
   watched.problem = statistics.handoff.reason;
   watched.is_hidden = statistics.handoff.state == datanode::HandoffQueues::State::kHidden;
   watched.is_too_large = statistics.handoff.is_too_large;
@@ -155,9 +160,10 @@ void ActivityWatch::Observe(Readings* readings, NodeId node, datanode::NodeStati
       missed_.Add({.shard = shard, .node = node, .is_new = has_failed});
     }
   }
-  for (const auto& [target, shard] : watched.queues.Observe(report, &next)) {
-    missed_.Add({shard, target, model::DoubtCause::kDroppedHandoff});
-  }
+  const std::set<QueueKey> lossy =
+      LossesOf(readings, report)
+          .Observe(report, node, watched.activity.get(), next, timing.has_new_counters, &missed_);
+  watched.queues.Observe(report, &next, lossy);
   next.workload = {timing.received, watched.Rates(), next.statistics.series, 0,
                    next.pending.size()};
   next.shard_rates = watched.ShardRates();
@@ -180,10 +186,10 @@ void ActivityWatch::Observe(Readings* readings, NodeId node, datanode::NodeStati
 
 void ActivityWatch::Fill(Readings* readings, CensusReport* report) {
   const auto is_gone = [&](const auto& entry) { return report->Find(entry.first) == nullptr; };
-  std::erase_if(*readings, is_gone);
+  std::erase_if(readings->nodes, is_gone);
   std::erase_if(hung_at_, is_gone);
   for (DataNodeReport& node : report->nodes) {
-    WatchedNode& watched = (*readings)[node.node.id];
+    WatchedNode& watched = readings->nodes[node.node.id];
     if (node.is_hung) hung_at_[node.node.id] = report->taken_at;
     if (!is_periodic_ && watched.activity) {
       watched.activity = WithoutOutdatedFaults(watched.activity, node, report->taken_at);
@@ -197,6 +203,7 @@ void ActivityWatch::Fill(Readings* readings, CensusReport* report) {
           WallTime{std::min(http->unix_nanos, node.certificate_expiry.value_or(*http).unix_nanos)};
     }
   }
+  LossesOf(readings, *report).Review(report, &missed_);
   missed_.Fill(report);
 }
 

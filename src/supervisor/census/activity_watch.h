@@ -14,6 +14,7 @@
 #include <string>
 
 #include "supervisor/census/census_report.h"
+#include "supervisor/census/handoff_losses.h"
 #include "supervisor/census/missed_writes.h"
 #include "supervisor/census/queue_watch.h"
 #include "supervisor/census/write_watch.h"
@@ -34,7 +35,10 @@ class ActivityWatch {
 
  public:
   /// What the watch has read in one term of leadership. The term keeps it.
-  using Readings = std::map<NodeId, WatchedNode>;
+  struct Readings {
+    std::map<NodeId, WatchedNode> nodes;
+    std::optional<HandoffLosses> losses;
+  };
 
   ActivityWatch() = default;
   explicit ActivityWatch(bool is_periodic) : is_periodic_(is_periodic) {}
@@ -74,6 +78,8 @@ class ActivityWatch {
     [[nodiscard]] std::optional<WorkloadRates> Rates() const;
     [[nodiscard]] std::map<ShardId, double> ShardRates() const;
   };
+
+  HandoffLosses& LossesOf(Readings* readings, const CensusReport& report) const;
 
   bool is_periodic_ = true;  ///< The leader reads the statistics periodically.
   /// When each node was last seen hung, if that was after its last response. A hang outlasts a

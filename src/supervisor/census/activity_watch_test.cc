@@ -100,7 +100,7 @@ TEST_F(ActivityWatchTest, WithoutPeriodicReadsAFaultDoesNotOutlastItsEvidence) {
   };
   for (const bool is_periodic : {true, false}) {
     watch_ = ActivityWatch(is_periodic);
-    readings_.clear();
+    readings_ = {};
     ASSERT_TRUE(After(2, fail).write_fault);
     report_.taken_at = now_ + 60s;
     EXPECT_TRUE(After(0).write_fault);
@@ -141,7 +141,7 @@ TEST_F(ActivityWatchTest, AServerThatLeadsAgainHasNoReadingOfItsEarlierTerm) {
   After(2, [this] { FailInLog(1); });
   report_.nodes[0].certificate_expiry.reset();
   report_.leads_since = now_ += 98s;
-  readings_.clear();
+  readings_ = {};
   watch_.Fill(&readings_, &report_);
   EXPECT_EQ(report_.nodes[0].activity, nullptr);
   EXPECT_FALSE(report_.nodes[0].certificate_expiry);
@@ -305,7 +305,7 @@ TEST_F(ActivityWatchTest, ANewLeaderAwaitsNoAttemptThatWasDueUnderAnEarlierOne) 
   queue() = {.disk_bytes = 116};
   const auto untried_if_returned_before = [this](Duration time) {
     watch_ = ActivityWatch();
-    readings_.clear();
+    readings_ = {};
     report_.leads_since = now_;
     report_.nodes[0].presence.returned_at = now_ - time;
     return After(1).untried.size();

@@ -14,7 +14,7 @@ namespace {
 
 /// A census round does not wait for a call that an earlier round began more than this long ago.
 constexpr std::chrono::seconds kOverdueCall{2};
-/// Replaces kActivityInterval for a node that has a fault, or may have one.
+/// Replaces kActivityInterval for a node that may have a fault, or queues for one that is down.
 constexpr std::chrono::seconds kSuspectActivityInterval{9};
 /// Statistics are read only during a census round, so a read is due this much before its interval
 /// ends. Otherwise it could slip to the next round.
@@ -186,7 +186,11 @@ void Census::NoteRefusal(Contact& contact, Instant time) {
   // The port also refuses if only the node's gateway has ended. No gateway serves the HTTP port.
   if (contact.tracker.gateway_start()) {
     lock.unlock();
-    if (!env_.ping(contact.node.http_address).is_refused) return;
+    const model::Node& node = contact.node;
+    for (const std::string& http :
+         env_.nodes.HttpAddressesOf({node.tcp_address, node.http_address})) {
+      if (!env_.ping(http).is_refused) return;
+    }
     lock.lock();
   }
   contact.tracker.NoteRefusal(time);
@@ -259,8 +263,13 @@ bool Census::IsActivityDue(const Contact& contact, Instant now) const {
   }
   // Retry every round after a quick failure: a refused connection costs the node nothing.
   if (contact.is_unreadable && contact.read_until < contact.read_at + kBetweenReads) return true;
-  const bool is_suspect = seen == nullptr || !seen->activity || seen->activity->is_suspect ||
-                          !seen->activity_problem.empty();
+  // Only readings from the time in which a target is down show that its queues lose writes.
+  std::optional<Instant> down_since;
+  for (const DataNodeReport& node : report_->nodes)
+    down_since = std::max(down_since, node.down_since);
+  if (down_since > contact.read_at) return true;
+  const bool is_suspect = down_since || seen == nullptr || !seen->activity ||
+                          seen->activity->is_suspect || !seen->activity_problem.empty();
   return contact.read_until <=
          now - (is_suspect ? kSuspectActivityInterval : kActivityInterval - kRoundLead);
 }

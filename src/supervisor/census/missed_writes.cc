@@ -45,16 +45,23 @@ void MissedWrites::ObserveSender(const CensusReport& report, NodeId sender,
   };
   // Without an earlier count, the failures may be old, and then an earlier leader has seen them.
   const bool suspects_all = before != nullptr && std::ranges::none_of(report.nodes, was_away);
-  const WallTime from{report.taken_at_wall.unix_nanos -
-                      Duration(report.taken_at - since + kFailingWriteMax).count()};
   for (const DataNodeReport& node : report.nodes) {
-    if (node.node.id == sender || !(suspects_all || was_away(node))) continue;
-    Gap& gap = gaps_.try_emplace(node.node.id, Gap{from, report.taken_at}).first->second;
-    gap = {WallTime{std::min(gap.from.unix_nanos, from.unix_nanos)}, report.taken_at};
+    if (node.node.id != sender && (suspects_all || was_away(node))) {
+      AddGap(report, node.node.id, since, model::DoubtCause::kMissedWrites);
+    }
   }
 }
 
-bool MissedWrites::MarkWritesInGap(const CensusReport& report, NodeId node, const Gap& gap) {
+void MissedWrites::AddGap(const CensusReport& report, NodeId node, Instant since,
+                          model::DoubtCause cause) {
+  const WallTime from{report.taken_at_wall.unix_nanos -
+                      Duration(report.taken_at - since + kFailingWriteMax).count()};
+  Gap& gap = gaps_.try_emplace({node, cause}, Gap{from, report.taken_at}).first->second;
+  gap = {WallTime{std::min(gap.from.unix_nanos, from.unix_nanos)}, report.taken_at};
+}
+
+bool MissedWrites::MarkWritesInGap(const CensusReport& report, NodeId node, model::DoubtCause cause,
+                                   const Gap& gap) {
   bool are_all_listed = true;
   for (const DataNodeReport& other : report.nodes) {
     if (other.node.id == node || !other.listing) continue;
@@ -66,7 +73,7 @@ bool MissedWrites::MarkWritesInGap(const CensusReport& report, NodeId node, cons
       if (copy.modified_at < from.unix_nanos && (is_time_known || !copy.is_hot)) continue;
       const model::ShardView shard = model::FindShard(*report.cluster, copy.shard);
       if (shard && IsKept(*shard.database, *shard.group) && shard.owners->Contains(node)) {
-        Add({copy.shard, node});
+        Add({copy.shard, node, cause});
       }
     }
   }
@@ -74,8 +81,9 @@ bool MissedWrites::MarkWritesInGap(const CensusReport& report, NodeId node, cons
 }
 
 void MissedWrites::Fill(CensusReport* report) {
-  std::erase_if(
-      gaps_, [&](const auto& each) { return MarkWritesInGap(*report, each.first, each.second); });
+  std::erase_if(gaps_, [&](const auto& each) {
+    return MarkWritesInGap(*report, each.first.first, each.first.second, each.second);
+  });
   report->missed_writes = std::exchange(found_, {});
 }
 

@@ -9,6 +9,7 @@
 
 #include <map>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "supervisor/census/census_report.h"
@@ -22,6 +23,8 @@ namespace almanac::supervisor {
 class MissedWrites {
  public:
   void Add(const MissedWrite& write) { found_.push_back(write); }
+  /// The node may have missed any write from `since` until now.
+  void AddGap(const CensusReport& report, NodeId node, Instant since, model::DoubtCause cause);
   /// Finds the writes that `sender` has neither delivered nor queued, because its hinted handoff is
   /// disabled. `before` is its previous activity, or null.
   void ObserveSender(const CensusReport& report, NodeId sender, const NodeActivity* before,
@@ -37,9 +40,10 @@ class MissedWrites {
   };
 
   /// Returns whether the other nodes have been listed after the gap.
-  bool MarkWritesInGap(const CensusReport& report, NodeId node, const Gap& gap);
+  bool MarkWritesInGap(const CensusReport& report, NodeId node, model::DoubtCause cause,
+                       const Gap& gap);
 
-  std::map<NodeId, Gap> gaps_;
+  std::map<std::pair<NodeId, model::DoubtCause>, Gap> gaps_;
   std::vector<MissedWrite> found_;
 };
 

@@ -33,7 +33,7 @@ bool IsReadToItsEnd(const datanode::Deliveries& queue) {
 
 }  // namespace
 
-bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, Instant now) {
+bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, bool is_lossy, Instant now) {
   const bool has_succeeded = listed.succeeded > deliveries.succeeded;
   const bool has_failed = listed.failed > deliveries.failed;
   deliveries = listed;
@@ -42,8 +42,9 @@ bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, Instant now) 
   } else if (has_failed) {
     delivered_at.reset();
   }
-  // The bytes of a dropped write count as written.
-  const bool is_holding = (listed.bytes_written > listed.bytes_read && listed.dropped == 0) ||
+  // The bytes of a dropped or lost write count as written.
+  const bool is_explained = listed.dropped > 0 || (is_lossy && IsReadToItsEnd(listed));
+  const bool is_holding = (listed.bytes_written > listed.bytes_read && !is_explained) ||
                           (!delivered_at && listed.failed > 0);
   const bool is_drained = (listed.bytes_read > 0 && IsReadToItsEnd(listed)) ||
                           now - delivered_at.value_or(now) >= kNextAttemptWithin;
@@ -56,28 +57,22 @@ bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, Instant now) 
   return is_holding;
 }
 
-std::vector<std::pair<NodeId, ShardId>> QueueWatch::Observe(const CensusReport& report,
-                                                            NodeActivity* activity) {
+void QueueWatch::Observe(const CensusReport& report, NodeActivity* activity,
+                         const std::set<std::pair<NodeId, ShardId>>& lossy) {
   const Instant now = activity->asked_at;
   const auto earlier = std::exchange(queues_, {});
   const bool is_first = !std::exchange(has_observed_, true);
-  std::vector<std::pair<NodeId, ShardId>> dropped;
   for (const auto& [key, listed] : activity->statistics.handoff.queues) {
     const DataNodeReport* target = report.Find(key.first);
     if (target == nullptr) continue;
     Queue& queue = queues_[key];
     if (const auto known = earlier.find(key); known != earlier.end()) queue = known->second;
-    // A counter has fallen, so the node has purged the queue and opened a new one.
-    if (listed.succeeded < queue.deliveries.succeeded || listed.failed < queue.deliveries.failed ||
-        listed.bytes_written < queue.deliveries.bytes_written) {
-      queue = {};
-    }
-    if (listed.dropped > queue.deliveries.dropped) dropped.push_back(key);
+    if (!listed.Continues(queue.deliveries)) queue = {};
     // A new leader infers a queue's age from its failures, so that an existing warning continues.
     if (is_first && listed.succeeded == 0 && listed.failed >= kFailuresOfAnOldQueue) {
       queue.pending_since = now - kOverdueAfter;
     }
-    const bool is_holding = queue.Update(listed, now);
+    const bool is_holding = queue.Update(listed, lossy.contains(key), now);
     // The size of a queue includes delivered points, and a node never tries a queue without others.
     if (!queue.first_seen) queue.first_seen = is_first ? activity->restarted_at.value_or(now) : now;
     if (listed.succeeded + listed.failed == 0 && listed.disk_bytes > kQueueFrameBytes &&
@@ -104,7 +99,6 @@ std::vector<std::pair<NodeId, ShardId>> QueueWatch::Observe(const CensusReport& 
     if (queue.is_stalled) ++activity->stalled[key.first];
     activity->is_suspect = true;
   }
-  return dropped;
 }
 
 void QueueWatch::NoteRestart() {

@@ -9,8 +9,8 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
-#include <vector>
 
 #include "supervisor/census/census_report.h"
 
@@ -19,10 +19,10 @@ namespace almanac::supervisor {
 /// Tracks the handoff queues of one node. Thread-compatible.
 class QueueWatch {
  public:
-  /// Sets `pending` and `stalled` from the activity's statistics, and returns the target and the
-  /// shard of each queue that has dropped a write since the last call.
-  std::vector<std::pair<NodeId, ShardId>> Observe(const CensusReport& report,
-                                                  NodeActivity* activity);
+  /// Sets `pending`, `untried` and `stalled` from the activity's statistics. `lossy` are the queues
+  /// that have lost writes.
+  void Observe(const CensusReport& report, NodeActivity* activity,
+               const std::set<std::pair<NodeId, ShardId>>& lossy = {});
   /// Call it when the node has restarted, which resets its counters but keeps its queues.
   void NoteRestart();
 
@@ -36,7 +36,7 @@ class QueueWatch {
     std::optional<Instant> first_seen{};  ///< In the present incarnation of the sender.
 
     /// Returns whether the queue certainly holds points.
-    bool Update(const datanode::Deliveries& listed, Instant now);
+    bool Update(const datanode::Deliveries& listed, bool is_lossy, Instant now);
   };
 
   std::map<std::pair<NodeId, ShardId>, Queue> queues_;

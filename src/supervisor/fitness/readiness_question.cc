@@ -3,6 +3,7 @@
 #include "supervisor/fitness/readiness_question.h"
 
 #include "base/os/waiting.h"
+#include "datanode/http_address.h"
 #include "supervisor/fitness/live_readiness.h"
 
 namespace almanac::supervisor::fitness {
@@ -28,6 +29,7 @@ Readiness ReadinessQuestion::OwnAnswer() const {
   NodeId asked;
   for (const model::Node& node : cluster->public_state().data_nodes->nodes) {
     if (node_ == node.tcp_address || node_ == node.http_address ||
+        node_ == datanode::RemoteHttpAddress({node.tcp_address, node.http_address}) ||
         node_ == std::to_string(node.id.value())) {
       asked = node.id;
     }

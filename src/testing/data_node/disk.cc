@@ -6,6 +6,7 @@
 
 #include <sstream>
 
+#include "base/numbers.h"
 #include "base/text/hex.h"
 #include "http/json.h"
 #include "testing/data_node/protocol/node_codec.h"
@@ -66,7 +67,7 @@ Status DataNodeDisk::SaveServers(const std::vector<std::string>& servers) {
   return ReplaceFile(files_, meta_, kClientFile, text);
 }
 
-Result<HandoffQueues> DataNodeDisk::LoadHandoff() {
+Result<HandoffQueues> DataNodeDisk::LoadHandoff(DeliveredBytes* delivered) {
   const std::string path = JoinPath(meta_, kHandoffFile);
   const auto text = ReadFile(files_, path, kFileBytesMax);
   HandoffQueues queues;
@@ -81,6 +82,9 @@ Result<HandoffQueues> DataNodeDisk::LoadHandoff() {
     std::string line;
     std::istringstream(entry) >> node >> shard >> line;
     if (line == kEmptyQueue) queues.try_emplace({NodeId(node), ShardId(shard)});
+    if (line.starts_with('+')) {
+      (*delivered)[{NodeId(node), ShardId(shard)}] = ParseUnsigned(line.substr(1)).value_or(0);
+    }
     if (HexDecode(line).and_then(wire::data_node::DecodePoint)) {
       queues[{NodeId(node), ShardId(shard)}].push_back(line);
     }
@@ -88,9 +92,12 @@ Result<HandoffQueues> DataNodeDisk::LoadHandoff() {
   return queues;
 }
 
-Status DataNodeDisk::SaveHandoff(const HandoffQueues& queues) {
+Status DataNodeDisk::SaveHandoff(const HandoffQueues& queues, const DeliveredBytes& delivered) {
   std::string entries;
   for (const auto& [key, lines] : queues) entries += HandoffEntries(key, lines);
+  for (const auto& [key, bytes] : delivered) {
+    entries += HandoffEntries(key, {std::string("+").append(std::to_string(bytes))});
+  }
   return ReplaceFile(files_, meta_, kHandoffFile, entries);
 }
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <compare>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,6 +27,8 @@ struct HandoffKey {
 };
 /// The points, in hexadecimal, that owners have not accepted yet, oldest first. No queue is empty.
 using HandoffQueues = std::map<HandoffKey, std::vector<std::string>>;
+/// The delivered bytes that each queue's file still has.
+using DeliveredBytes = std::map<HandoffKey, std::uint64_t>;
 
 /// Thread-compatible.
 class DataNodeDisk {
@@ -42,8 +45,8 @@ class DataNodeDisk {
   /// An empty list is written as null.
   [[nodiscard]] Status SaveServers(const std::vector<std::string>& servers);
 
-  [[nodiscard]] Result<HandoffQueues> LoadHandoff();
-  [[nodiscard]] Status SaveHandoff(const HandoffQueues& queues);
+  [[nodiscard]] Result<HandoffQueues> LoadHandoff(DeliveredBytes* delivered);
+  [[nodiscard]] Status SaveHandoff(const HandoffQueues& queues, const DeliveredBytes& delivered);
   [[nodiscard]] Status AppendHandoff(const HandoffKey& key, const std::vector<std::string>& lines);
 
  private:

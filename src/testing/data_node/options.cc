@@ -59,7 +59,11 @@ Status ApplyConfig(const toml::table& table, LiveDataNodeSettings* live) {
   const auto retry = ParseGoDuration(Text(table, "hinted-handoff", "retry-interval", "1s"));
   if (!retry) return tl::unexpected(retry.error());
   node.handoff_interval = *retry;
-  if (Flag(table, "fake", "keeps-delivered-queues")) {
+  node.handoff_bytes_per_attempt =
+      table["hinted-handoff"]["retry-rate-limit"].value_or(node.handoff_bytes_per_attempt);
+  node.handoff_volume_bytes =
+      table["fake"]["handoff-volume-bytes"].value_or(node.handoff_volume_bytes);
+  if (Flag(table, "fake", "keeps-delivered-queues") || node.handoff_bytes_per_attempt > 0) {
     const auto purge = ParseGoDuration(Text(table, "hinted-handoff", "purge-interval", "1m"));
     if (!purge) return tl::unexpected(purge.error());
     node.handoff_purge_interval = *purge;

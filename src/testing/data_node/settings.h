@@ -36,6 +36,11 @@ struct DataNodeSettings {
   std::optional<Duration> handoff_purge_interval;
   /// A queue drops a write that would make it larger than this.
   std::uint64_t handoff_bytes_max = std::uint64_t{10} << 30;
+  /// The room for all queues. A write beyond it is lost, and counts as written but not as dropped.
+  std::uint64_t handoff_volume_bytes = std::uint64_t{1} << 50;
+  /// If not 0, each attempt delivers about this many bytes. The purge takes a queue for empty
+  /// between two deliveries, and removes it as soon as an attempt fails.
+  std::uint64_t handoff_bytes_per_attempt = 0;
   /// With `requires_authentication`, /debug/vars needs an admin.
   bool guards_debug_vars = false;
   /// /write and /query need a user.

@@ -233,7 +233,9 @@ void AnswerDebugVars(DataNode& node, http::Exchange& exchange) {
 void AnswerUser(DataNode& node, const std::shared_ptr<http::Exchange>& exchange) {
   const std::string& path = exchange->request().path;
   if (path == "/debug/vars") {
-    return node.store().WhenIdle([&node, exchange] { AnswerDebugVars(node, *exchange); });
+    return node.writer().WhenNoPurgeWaits([&node, exchange] {
+      node.store().WhenIdle([&node, exchange] { AnswerDebugVars(node, *exchange); });
+    });
   }
   if (path != "/write" && path != "/query") return Respond(*exchange, 204, {});
   const auto user = Authenticate(node, exchange->request());

@@ -245,7 +245,7 @@ void ShardWorld::Crash(NodeId id, Duration downtime) {
 void ShardWorld::ChangeLeader() {
   if (!leaders_.empty()) leaders_.back()->Depose();
   activity_ = {};
-  readings_.clear();
+  readings_ = {};
   review_ = nullptr;
   counted_at_ = Instant::min();
   leaders_.push_back(std::make_unique<Leader>(*this));

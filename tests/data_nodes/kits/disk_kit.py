@@ -4,6 +4,7 @@
 import concurrent.futures
 import contextlib
 import ctypes
+import dataclasses
 import itertools
 import os
 import resource
@@ -59,16 +60,41 @@ def write_during_removal(node: data_node.DataNode, database: str, removed: int, 
         removal.result()
 
 
+def _mount_tmpfs(path: str, size: int) -> None:
+    if ctypes.CDLL(None).unshare(_CLONE_NEWNS) != 0:
+        raise unittest.SkipTest("a real node's disk can be filled only with the right to mount a tmpfs")
+    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", path], check=True)
+
+
+@contextlib.contextmanager
+def handoff_volume(node: data_node.DataNode, size: int) -> Iterator[None]:
+    """Gives the handoff queues of a node that has not started a volume with `size` free bytes."""
+    if not node.program.is_real:
+        extra = node.settings.extra
+        node.settings = dataclasses.replace(
+            node.settings, extra={**extra, "fake": {**extra.get("fake", {}), "handoff-volume-bytes": size}})
+        yield
+        return
+    path = os.path.join(node.root, "hh")
+    os.makedirs(path)
+    page = resource.getpagesize()
+    _mount_tmpfs(path, size + page)  # The size 0 would mean no limit.
+    try:
+        with open(os.path.join(path, "other"), "wb") as file:
+            file.write(bytes(page))
+        yield
+    finally:
+        subprocess.run(["umount", "--lazy", path], check=True)
+
+
 @contextlib.contextmanager
 def small_disk(node: data_node.DataNode) -> Iterator[None]:
     """Prepares a node that has not started for fill(). A real one gets a tmpfs, which only this test can see."""
     if not node.program.is_real:
         yield
         return
-    if ctypes.CDLL(None).unshare(_CLONE_NEWNS) != 0:
-        raise unittest.SkipTest("a real node's disk can be filled only with the right to mount a tmpfs")
-    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", node.root], check=True)
+    _mount_tmpfs(node.root, DISK_BYTES)
     # The node must still be able to log, and to save its configuration and its list of servers.
     outside = node.root + "-outside"
     os.makedirs(os.path.join(outside, "meta"))

@@ -18,7 +18,7 @@
 namespace almanac::supervisor {
 namespace {
 
-/// Longer than a data node keeps hinted handoff by default (`max-age`, 7 days).
+/// Outlasts any likely outage of a sender. Handoff that arrives later leaves an unrecorded stray.
 constexpr Duration kLateHandoffMax = std::chrono::hours(8 * 24);
 
 }  // namespace

@@ -13,8 +13,6 @@
 namespace almanac::testing {
 namespace {
 
-constexpr std::uint64_t kQueueFooterBytes = 8;
-
 /// Returns one line of the document, preceded by the comma that ends the previous line.
 std::string StatisticLine(std::string_view name, const std::string& key,
                           const boost::json::object& tags, const boost::json::object& values) {
@@ -77,20 +75,22 @@ std::string DebugVarsOf(DataNode& node) {
   body += StatisticLine("queryExecutor", "", {}, OneField("queriesFinished", node.queries()));
   body += StatisticLine("coordinator", "", {}, OneField("listShardsReq", node.listings()));
   body += StatisticLine("write", "", {}, OneField("pointReqHH", node.writer().points_not_queued()));
-  body += StatisticLine("hh", "", {}, {});
+  body += StatisticLine("hh", "", {}, OneField("writeShardReq", node.writer().handoff_writes()));
   for (const auto& [key, lines] : node.writer().queues()) {
     const std::string target = std::to_string(key.node.value());
     const std::string shard = std::to_string(key.shard.value());
     const ShardWriter::Deliveries deliveries = node.writer().DeliveriesOf(key);
     body += StatisticLine("hh_processor", std::string(target).append("/").append(shard),
                           {{"node", target}, {"shardID", shard}},
-                          {{"writeShardReqPoints", lines.size()},
+                          {{"writeShardReq", deliveries.writes},
+                           {"writeShardReqPoints", deliveries.points_written},
+                           {"writeNodeReqPoints", deliveries.points_read},
                            {"writeNodeReq", deliveries.succeeded},
                            {"writeNodeReqFail", deliveries.failed},
                            {"writeDropped", deliveries.dropped},
                            {"bytesWritten", deliveries.bytes_written},
                            {"bytesRead", deliveries.bytes_read},
-                           {"queueBytes", lines.empty() ? kQueueFooterBytes : QueuedBytes(lines)}});
+                           {"queueBytes", node.writer().DiskBytesOf(key)}});
   }
   return body + ShardStatisticLines(node.store()) + "\n}\n";
 }
@@ -102,8 +102,9 @@ boost::json::array QueuePositionsOf(DataNode& node) {
         "/hh/" + std::to_string(key.node.value()) + "/" + std::to_string(key.shard.value()) + "/1:";
     // A real node reads 8 bytes ahead, unless the queue was empty when the node opened it.
     const bool is_unread = lines.empty() && node.writer().DeliveriesOf(key).succeeded == 0;
-    rows.emplace_back(
-        boost::json::array{key.node.value(), file + "0", file + (is_unread ? "0" : "8")});
+    const std::uint64_t head = lines.empty() ? node.writer().DiskBytesOf(key) - 8 : 0;
+    rows.emplace_back(boost::json::array{key.node.value(), file + std::to_string(head),
+                                         file + std::to_string(is_unread ? head : head + 8)});
   }
   boost::json::object one;
   one["name"] = "hh";

@@ -15,6 +15,7 @@ namespace almanac::testing {
 namespace {
 
 constexpr std::chrono::seconds kWriteTimeout{10};
+constexpr std::uint64_t kFooterBytes = 8;
 
 /// Collects the owners' results for one write and reports the outcome once.
 struct WriteTally {
@@ -43,10 +44,29 @@ std::size_t RequiredWrites(Consistency consistency, std::size_t owners) {
 /// Whether sending the points again could help.
 bool NeedsHandoff(const Status& sent) { return !sent && sent.error().code != ErrorCode::kRejected; }
 
+std::uint64_t QueuedBytes(const std::vector<std::string>& lines) {
+  std::uint64_t bytes = 0;
+  for (const std::string& line : lines) bytes += line.size();
+  return bytes;
+}
+
+/// As many lines as it takes to reach `bytes`; all of them if that is 0.
+std::vector<std::string> FirstLines(const std::vector<std::string>& lines, std::uint64_t bytes) {
+  auto end = lines.begin();
+  for (std::uint64_t taken = 0; end != lines.end() && (bytes == 0 || taken < bytes); ++end) {
+    taken += end->size();
+  }
+  return {lines.begin(), end};
+}
+
+void WarnUnlessSaved(const Status& saved) {
+  if (!saved) log::Warn("hinted handoff queue not saved", {{"error", saved.error().message}});
+}
+
 }  // namespace
 
 Status ShardWriter::Start() {
-  auto queues = disk_.LoadHandoff();
+  auto queues = disk_.LoadHandoff(&delivered_);
   if (!queues) return tl::unexpected(queues.error());
   queues_ = std::move(*queues);
   Retry();
@@ -106,13 +126,30 @@ void ShardWriter::Send(const HandoffKey& key, const std::vector<std::string>& li
                 [done](const Result<std::string>& record) { done(OutcomeIn(record)); });
 }
 
+std::uint64_t ShardWriter::DiskBytesOf(const HandoffKey& key) const {
+  return kFooterBytes + QueuedBytes(queues_.at(key)) +
+         (delivered_.contains(key) ? delivered_.at(key) : 0);
+}
+
 Status ShardWriter::Enqueue(const HandoffKey& key, const std::vector<std::string>& lines) {
-  // As on a real node, the bytes of a dropped write count as written.
-  deliveries_[key].bytes_written += QueuedBytes(lines);
+  ++handoff_writes_;
+  std::uint64_t used = 0;
+  for (const auto& queue : queues_) used += DiskBytesOf(queue.first);
+  if (!queues_.contains(key) && used + kFooterBytes > settings_.handoff_volume_bytes) {
+    return Fail(ErrorCode::kUnavailable, "no space left on device");
+  }
+  // As on a real node, a write that is dropped or lost counts as written.
+  Deliveries& deliveries = deliveries_[key];
+  ++deliveries.writes;
+  deliveries.points_written += lines.size();
+  deliveries.bytes_written += QueuedBytes(lines);
   std::vector<std::string>& queue = queues_[key];
   if (QueuedBytes(queue) + QueuedBytes(lines) > settings_.handoff_bytes_max) {
-    ++deliveries_[key].dropped;
+    ++deliveries.dropped;
     return Fail(ErrorCode::kUnavailable, "queue is full");
+  }
+  if (used + QueuedBytes(lines) > settings_.handoff_volume_bytes) {
+    return Fail(ErrorCode::kUnavailable, "no space left on device");
   }
   std::ranges::copy(lines, std::back_inserter(queue));
   return disk_.AppendHandoff(key, lines);
@@ -122,59 +159,84 @@ void ShardWriter::Dequeue(const HandoffKey& key, const std::vector<std::string>&
   // The queue may have grown or been purged while `lines` were being sent.
   std::vector<std::string>& queue = queues_[key];
   queue.erase(queue.begin(), std::ranges::mismatch(queue, lines).in1);
-  if (queue.empty() && !settings_.handoff_purge_interval) queues_.erase(key);
-  if (const Status saved = disk_.SaveHandoff(queues_); !saved) {
-    log::Warn("hinted handoff queue not saved", {{"error", saved.error().message}});
+  if (settings_.handoff_purge_interval) {
+    delivered_[key] += QueuedBytes(lines);
+  } else if (queue.empty()) {
+    queues_.erase(key);
   }
+  WarnUnlessSaved(disk_.SaveHandoff(queues_, delivered_));
 }
 
 void ShardWriter::Retry() {
   effects_.RunAfter(settings_.handoff_interval, [this] { Retry(); });
   // A copy, because sending may end at once and remove the queue.
   for (const auto& queue : HandoffQueues(queues_)) {
-    if (queue.second.empty() || !retrying_.insert(queue.first).second) continue;
-    Send(queue.first, queue.second, [this, queue](const Status& sent) {
-      retrying_.erase(queue.first);
-      Deliveries& deliveries = deliveries_[queue.first];
-      ++(NeedsHandoff(sent) ? deliveries.failed : deliveries.succeeded);
-      if (NeedsHandoff(sent)) return;
-      deliveries.bytes_read += QueuedBytes(queue.second);
-      Dequeue(queue.first, queue.second);
-    });
+    const HandoffKey key = queue.first;
+    if (queue.second.empty() || !retrying_.insert(key).second) continue;
+    const auto lines = FirstLines(queue.second, settings_.handoff_bytes_per_attempt);
+    Send(key, lines, [this, key, lines](const Status& sent) { EndAttempt(key, lines, sent); });
+  }
+}
+
+void ShardWriter::EndAttempt(const HandoffKey& key, const std::vector<std::string>& lines,
+                             const Status& sent) {
+  retrying_.erase(key);
+  Deliveries& deliveries = deliveries_[key];
+  deliveries.is_delivering = !NeedsHandoff(sent);
+  if (deliveries.is_delivering) {
+    ++deliveries.succeeded;
+    deliveries.points_read += lines.size();
+    deliveries.bytes_read += QueuedBytes(lines);
+    return Dequeue(key, lines);
+  }
+  ++deliveries.failed;
+  if (deliveries.is_closing) {
+    WarnUnlessSaved(Remove([&](const HandoffKey& each) { return each == key; }));
   }
 }
 
 // A real node knows that a queue is empty only after it has read the queue to its end in this run.
 bool ShardWriter::IsDelivered(const HandoffKey& key) const {
-  return queues_.at(key).empty() && DeliveriesOf(key).succeeded > 0;
+  return queues_.contains(key) && queues_.at(key).empty() && DeliveriesOf(key).succeeded > 0;
 }
 
 void ShardWriter::SchedulePurge(Duration interval) {
   effects_.RunAfter(interval, [this, interval] {
     SchedulePurge(interval);
-    std::erase_if(queues_, [this](const auto& queue) { return IsDelivered(queue.first); });
-    std::erase_if(deliveries_, [this](const auto& each) { return !queues_.contains(each.first); });
-    if (const Status saved = disk_.SaveHandoff(queues_); !saved) {
-      log::Warn("hinted handoff queue not saved", {{"error", saved.error().message}});
+    for (auto& [key, deliveries] : deliveries_) {
+      deliveries.is_closing = settings_.handoff_bytes_per_attempt > 0 && deliveries.is_delivering;
     }
+    WarnUnlessSaved(Remove([this](const HandoffKey& key) { return IsDelivered(key); }));
   });
 }
 
+void ShardWriter::WhenNoPurgeWaits(const std::function<void()>& task) const {
+  const auto waits = [this](const auto& each) {
+    return each.second.is_closing && !IsDelivered(each.first);
+  };
+  if (std::ranges::none_of(deliveries_, waits)) return task();
+  effects_.RunAfter(std::chrono::milliseconds(50), [this, task] { WhenNoPurgeWaits(task); });
+}
+
+Status ShardWriter::Remove(const std::function<bool(const HandoffKey&)>& matches) {
+  std::set<HandoffKey> keys;
+  for (const auto& [key, lines] : queues_) {
+    if (matches(key)) keys.insert(key);
+  }
+  std::erase_if(deliveries_, [&](const auto& each) { return matches(each.first); });
+  for (const HandoffKey& key : keys) {
+    queues_.erase(key);
+    delivered_.erase(key);
+  }
+  return keys.empty() ? Status() : disk_.SaveHandoff(queues_, delivered_);
+}
+
 Status ShardWriter::Purge(NodeId node) {
-  const auto is_for_node = [node](const auto& queue) { return queue.first.node == node; };
-  std::erase_if(deliveries_, is_for_node);
-  return std::erase_if(queues_, is_for_node) == 0 ? Status() : disk_.SaveHandoff(queues_);
+  return Remove([node](const HandoffKey& key) { return key.node == node; });
 }
 
 Status ShardWriter::PurgeAll() {
-  deliveries_.clear();
-  return std::exchange(queues_, {}).empty() ? Status() : disk_.SaveHandoff(queues_);
-}
-
-std::uint64_t QueuedBytes(const std::vector<std::string>& lines) {
-  std::uint64_t bytes = 0;
-  for (const std::string& line : lines) bytes += line.size();
-  return bytes;
+  return Remove([](const HandoffKey& /*key*/) { return true; });
 }
 
 }  // namespace almanac::testing

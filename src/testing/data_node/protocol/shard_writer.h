@@ -36,6 +36,11 @@ class ShardWriter {
     std::uint64_t dropped = 0;
     std::uint64_t bytes_written = 0;
     std::uint64_t bytes_read = 0;
+    std::uint64_t writes = 0;
+    std::uint64_t points_written = 0;
+    std::uint64_t points_read = 0;
+    bool is_delivering = false;  ///< The last attempt has succeeded.
+    bool is_closing = false;     ///< The purge waits for the end of the delivery.
   };
 
   /// The arguments outlive the writer.
@@ -52,8 +57,14 @@ class ShardWriter {
   [[nodiscard]] Deliveries DeliveriesOf(const HandoffKey& key) const {
     return deliveries_.contains(key) ? deliveries_.at(key) : Deliveries();
   }
+  /// The size of the queue's file, which keeps the delivered points until the purge.
+  [[nodiscard]] std::uint64_t DiskBytesOf(const HandoffKey& key) const;
+  /// All writes that were meant for a queue, even if it could not be created.
+  [[nodiscard]] std::uint64_t handoff_writes() const { return handoff_writes_; }
   /// The points that an owner did not take while hinted handoff was disabled.
   [[nodiscard]] std::uint64_t points_not_queued() const { return points_not_queued_; }
+  /// A purge that waits for a delivery holds a lock that the statistics need.
+  void WhenNoPurgeWaits(const std::function<void()>& task) const;
   /// Deletes the points that are queued for one node.
   [[nodiscard]] Status Purge(NodeId node);
   [[nodiscard]] Status PurgeAll();
@@ -65,6 +76,9 @@ class ShardWriter {
   [[nodiscard]] Status Enqueue(const HandoffKey& key, const std::vector<std::string>& lines);
   void Dequeue(const HandoffKey& key, const std::vector<std::string>& lines);
   void Retry();
+  void EndAttempt(const HandoffKey& key, const std::vector<std::string>& lines, const Status& sent);
+  /// Removes the matching queues, with their counters.
+  [[nodiscard]] Status Remove(const std::function<bool(const HandoffKey&)>& matches);
   [[nodiscard]] bool IsDelivered(const HandoffKey& key) const;
   void SchedulePurge(Duration interval);
 
@@ -74,12 +88,11 @@ class ShardWriter {
   ShardStore& store_;
   DataNodeEffects& effects_;
   HandoffQueues queues_;
+  DeliveredBytes delivered_;
   std::set<HandoffKey> retrying_;
   std::map<HandoffKey, Deliveries> deliveries_;
   std::uint64_t points_not_queued_ = 0;
+  std::uint64_t handoff_writes_ = 0;
 };
-
-/// The size of queued points, as the statistics report it.
-[[nodiscard]] std::uint64_t QueuedBytes(const std::vector<std::string>& lines);
 
 }  // namespace almanac::testing
