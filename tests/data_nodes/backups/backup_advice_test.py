@@ -162,6 +162,11 @@ class AcceptedLosses(IncidentCase):
         self.operator.back_up("-keep", "1", status=WITH_DOUBTS)
         self.operator.follow_advice(consents=["give-up-shards"])
         self.assert_kept(last, 1, values_of(OLD))
+        # The manual's way to delete that backup before the shard's group ends.
+        os.rename(last.answer["path"], last.answer["path"] + ".pruned")
+        newest = self.operator.back_up("-keep", "1")
+        self.assertEqual(newest.answer["earlier-points"], [])
+        self.assertEqual(len(list(Path(newest.directory).glob("2*"))), 2 + len(newest.manifest["files"]))
         self.finish(NEW + lines(range(10), day=1))
 
     def test_a_leader_without_the_record_leaves_the_doubt(self):
