@@ -27,7 +27,7 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O2 -fno-semantic-interposition")
 # The release build compiles only these libraries with -O2, and the others with -O1. These do work for each byte, each
 # request or each shard. The client library and the programs' main files are not made by almanac_library(), and keep -O2.
 set(ALMANAC_HOT_LIBRARIES base consensus datanode gateway http http_rope_gzip http_server raft raft_guard_switches raft_log
-    raft_node raft_snapshot raft_transport supervisor_copies supervisor_fitness supervisor_planner server_watch sha256 sim sim_cluster
+    raft_node raft_snapshot raft_transport supervisor_copies supervisor_fitness supervisor_planner server_watch sha256 sim sim_cluster sim_shards
     sim_guard_switches store tls tsm wire)
 set(ALMANAC_COLD_OPTIONS -O1)
 # -O2 implies these options, and g++ ignores a precompiled header that was made with other machine options.

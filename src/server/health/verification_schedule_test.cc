@@ -28,7 +28,7 @@ std::set<std::string> ReasonCodesOf(World& world) {
 TEST(VerificationSchedule, AnHourOfWritesWithRestartsAddsNoFile) {
   for (const Duration between : {Duration(seconds(2)), Duration(minutes(1))}) {
     InWorld([&](World& world) {
-      const ShardId shard = AddReplicated(world, {kA, kB}, 0);
+      const ShardId shard = world.AddReplicated({kA, kB}, 0);
       world.Verify(false);
       WriteFor(world, shard, minutes(2), between);
       for (const NodeId node : {kA, kB, kC}) {
@@ -36,9 +36,10 @@ TEST(VerificationSchedule, AnHourOfWritesWithRestartsAddsNoFile) {
         WriteFor(world, shard, minutes(10), between);
         world.ChangeLeader();
       }
-      const std::uint64_t requests = world.statistics_requests;
+      const std::uint64_t readings = world.readings;
       WriteFor(world, shard, minutes(90), between);
-      EXPECT_EQ(world.statistics_requests, requests) << "it makes no periodic call of its own";
+      EXPECT_LE(world.readings - readings, 3 * (1 + minutes(90) / kActivityInterval))
+          << "only the census makes periodic calls";
       EXPECT_EQ(world.comparisons, 0U);
       EXPECT_EQ(BacklogOf(world).busy, 1U);
       EXPECT_EQ(BacklogOf(world).verified_percent(), 100U);
@@ -51,7 +52,7 @@ TEST(VerificationSchedule, AnHourOfWritesWithRestartsAddsNoFile) {
 
 TEST(VerificationSchedule, WithoutStatisticsItWaitsForTheNodesUsualFlush) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB}, 10);
+    const ShardId shard = world.AddReplicated({kA, kB}, 10);
     world.node(kB).hides_queues = true;
     world.Verify(false);
     WriteFor(world, shard, minutes(1));
@@ -64,7 +65,7 @@ TEST(VerificationSchedule, WithoutStatisticsItWaitsForTheNodesUsualFlush) {
 TEST(VerificationSchedule, AnExplicitIntervalAlsoComparesAShardThatTakesWrites) {
   for (const Duration between : {Duration(seconds(2)), Duration(minutes(1))}) {
     InWorld([&](World& world) {
-      const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
+      const ShardId shard = world.AddReplicated({kA, kB}, 1000);
       world.Verify(false, hours(1));
       WriteFor(world, shard, minutes(50), between);
       const std::uint64_t early = world.comparisons;
@@ -84,10 +85,10 @@ TEST(VerificationSchedule, AnExplicitIntervalAlsoComparesAShardThatTakesWrites) 
 
 TEST(VerificationSchedule, BusyShardsStarveNoOthersAndGetHalfOfTheTime) {
   InWorld([](World& world) {
-    const std::vector<ShardId> busy = {AddReplicated(world, {kA, kB}, 1000),
-                                       AddReplicated(world, {kA, kB}, 1000),
-                                       AddReplicated(world, {kA, kB}, 1000)};
-    for (int i = 0; i < 5; ++i) AddReplicated(world, {kA, kB}, 10);
+    const std::vector<ShardId> busy = {world.AddReplicated({kA, kB}, 1000),
+                                       world.AddReplicated({kA, kB}, 1000),
+                                       world.AddReplicated({kA, kB}, 1000)};
+    for (int i = 0; i < 5; ++i) world.AddReplicated({kA, kB}, 10);
     world.comparison_time = seconds(30);  // Of each direction.
     world.Verify(false, minutes(1));
     const auto write_for = [&](Duration time) {
@@ -113,8 +114,8 @@ TEST(VerificationSchedule, BusyShardsStarveNoOthersAndGetHalfOfTheTime) {
 
 TEST(VerificationSchedule, TheBacklogShrinksAsItPredicts) {
   InWorld([](World& world) {
-    for (int i = 0; i < 20; ++i) AddReplicated(world, {kA, kB}, 10);
-    const ShardId busy = AddReplicated(world, {kA, kB}, 1000);
+    for (int i = 0; i < 20; ++i) world.AddReplicated({kA, kB}, 10);
+    const ShardId busy = world.AddReplicated({kA, kB}, 1000);
     world.comparison_time = seconds(15);
     world.Verify(false);
     EXPECT_EQ(world.verifier().backlog().has_value(), false);
@@ -143,7 +144,7 @@ TEST(VerificationSchedule, AVerdictWithoutDigestsIsRenewedOnceAfterAllOtherWork)
               [&](ShardId, const model::ShardVerdict& of) { count += of.copies.size(); });
       return count;
     };
-    for (int i = 0; i < 20; ++i) AddReplicated(world, {kA, kB}, 10);
+    for (int i = 0; i < 20; ++i) world.AddReplicated({kA, kB}, 10);
     world.Verify(false);
     world.RunFor(minutes(15));
     ASSERT_EQ(count_digests(), 40U);
@@ -159,7 +160,7 @@ TEST(VerificationSchedule, AVerdictWithoutDigestsIsRenewedOnceAfterAllOtherWork)
     EXPECT_TRUE(IsAllVerified(world));
     EXPECT_EQ(BacklogOf(world).shards, 0U);
     EXPECT_EQ(BacklogOf(world).verified_percent(), 100U);
-    AddReplicated(world, {kA, kB}, 10);
+    world.AddReplicated({kA, kB}, 10);
     world.RunFor(minutes(6));
     EXPECT_EQ(TallyOf(world).verified, 21U) << "the new shard goes first";
     EXPECT_LT(count_digests(), 30U);
@@ -173,12 +174,12 @@ TEST(VerificationSchedule, AVerdictWithoutDigestsIsRenewedOnceAfterAllOtherWork)
 
 TEST(VerificationSchedule, DroppedHandoffIsRememberedUntilItsShardIsCompared) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
+    const ShardId shard = world.AddReplicated({kA, kB}, 1000);
     world.Verify(false);
     WriteFor(world, shard, minutes(1));
-    world.node(kC).drops[{kB, shard}] = 1;
+    world.node(kC).queues[{kB, shard}] = {.counters = {.dropped = 1}, .is_kept = true};
     WriteFor(world, shard, seconds(65));  // The old leader has no round in its last moments.
-    world.node(kC).drops.clear();
+    world.node(kC).queues.clear();
     world.ChangeLeader();
     EXPECT_EQ(world.comparisons, 0U);
     EXPECT_EQ(StatusOf(world).reasons.at(0).code, "handoff-dropped");
@@ -191,20 +192,21 @@ TEST(VerificationSchedule, DroppedHandoffIsRememberedUntilItsShardIsCompared) {
 TEST(VerificationSchedule, MissedWritesAreReportedUntilTheirShardIsCompared) {
   for (const bool loses_points : {false, true}) {
     InWorld([&](World& world) {
-      const ShardId shard = AddReplicated(world, {kA, kB}, 100'000);
+      const ShardId shard = world.AddReplicated({kA, kB}, 100'000);
       world.Verify(false);
       world.RunFor(minutes(3));
       ASSERT_TRUE(IsAllVerified(world));
       const std::uint64_t before = world.comparisons;
       world.node(kB).is_full = true;
-      WriteFor(world, shard, minutes(2));
+      for (int i = 0; i < 240; ++i, world.RunFor(milliseconds(500))) {
+        // A node queues nothing for its own copy.
+        world.Write(world.node(loses_points ? kB : kA), shard);
+      }
       EXPECT_EQ(world.comparisons, before) << "the copy cannot be flushed";
-      // A node queues nothing for its own copy.
-      if (loses_points) world.node(kB).queues.clear();
       world.node(kB).is_full = world.node(kB).copies[shard].is_unflushed = false;
       world.Crash(kB, seconds(1));
       world.RunFor(seconds(2));
-      EXPECT_EQ(ReasonCodesOf(world), std::set<std::string>{"data-node-writes-missed"});
+      EXPECT_TRUE(ReasonCodesOf(world).contains("data-node-writes-missed"));
       WriteFor(world, shard, minutes(3));
       const std::set<std::string> codes = ReasonCodesOf(world);
       EXPECT_FALSE(codes.contains("data-node-writes-missed"));

@@ -8,6 +8,7 @@
 
 #include "model/conditions/observations.h"
 #include "server/health/shard_reasons.h"
+#include "supervisor/fitness/judge.h"
 #include "supervisor/placement/layout_of.h"
 #include "supervisor/placement/planner.h"
 #include "testing/kits/verification_test_kit.h"
@@ -18,15 +19,14 @@ namespace {
 /// Leaves the newest `kept` points, as a node does that is given an empty disk under writes.
 void KeepNewestPoints(World& world, NodeId node, ShardId shard, std::size_t kept) {
   testing::sim::SimCopy& copy = world.node(node).copies.at(shard);
-  while (copy.points.size() > kept) copy.points.erase(copy.points.begin());
-  copy.cached = std::min(copy.cached, kept);
-  copy.version += 1'000'000;
+  copy.points -= copy.points.First(copy.points.size() - std::min(kept, copy.points.size()));
+  copy.Touch();
 }
 
 TEST(Verification, AClusterAtRestIsComparedOnceEvenIfTheLeaderChanges) {
   InWorld([](World& world) {
-    for (int i = 0; i < 10; ++i) AddReplicated(world, {kA, kB, kC}, 5);
-    AddReplicated(world, {kA}, 5);
+    for (int i = 0; i < 10; ++i) world.AddReplicated({kA, kB, kC}, 5);
+    world.AddReplicated({kA}, 5);
     world.Verify(false);
     EXPECT_EQ(StatusOf(world).verified_percent, 0U);
     world.RunFor(seconds(40));
@@ -37,14 +37,14 @@ TEST(Verification, AClusterAtRestIsComparedOnceEvenIfTheLeaderChanges) {
     world.RunFor(hours(2));
     EXPECT_TRUE(IsAllVerified(world));
     EXPECT_EQ(world.comparisons, 30U);
-    EXPECT_EQ(world.commits, commits);
+    EXPECT_EQ(world.commits, commits + 1) << "only the event of the election";
   });
 }
 
 TEST(Verification, FindsAnIncompleteReplicaUnderWritesWithinAMinute) {
   for (const std::size_t kept : {0U, 400U}) {
     InWorld([&](World& world) {
-      const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
+      const ShardId shard = world.AddReplicated({kA, kB}, 1000);
       world.Verify(false);
       WriteFor(world, shard, minutes(2));
       KeepNewestPoints(world, kB, shard, kept);
@@ -63,17 +63,14 @@ TEST(Verification, FindsAnIncompleteReplicaUnderWritesWithinAMinute) {
 
 TEST(Verification, QueuedValuesAreNoDifferenceUntilTheQueueIsDropped) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
+    const ShardId shard = world.AddReplicated({kA, kB}, 1000);
     world.Verify(false);
     WriteFor(world, shard, minutes(1));
     world.node(kB).copies.at(shard).points.erase(1);
-    for (int i = 0; i < 6000; ++i) {  // It is never delivered.
-      world.node(kC).drops[{kB, shard}] = 1;
-      if (i % 10 == 0) world.Write(shard);
-      world.RunFor(milliseconds(50));
-    }
+    world.node(kC).queues[{kB, shard}] = {.counters = {.dropped = 1}, .is_kept = true};
+    WriteFor(world, shard, minutes(5));
     EXPECT_EQ(TallyOf(world).incomplete, 0U);
-    world.node(kC).drops.clear();
+    world.node(kC).queues.clear();
     WriteFor(world, shard, seconds(60));
     EXPECT_EQ(TallyOf(world).incomplete, 1U);
   });
@@ -81,22 +78,20 @@ TEST(Verification, QueuedValuesAreNoDifferenceUntilTheQueueIsDropped) {
 
 TEST(Verification, AQueueForOneReplicaDoesNotHideThatAnotherIsIncomplete) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB, kC}, 1000);
+    const ShardId shard = world.AddReplicated({kA, kB, kC}, 1000);
     world.Verify(false);
     KeepNewestPoints(world, kB, shard, 100);
     KeepNewestPoints(world, kC, shard, 900);
-    for (int i = 0; i < 1000; ++i) {
-      world.node(kA).queues[{kC, shard}] = {};  // It is never delivered.
-      world.RunFor(milliseconds(50));
-    }
+    world.node(kA).queues[{kC, shard}].is_kept = true;
+    world.RunFor(seconds(50));
     EXPECT_THAT(TallyOf(world).faults.at(0).standing.incomplete, ElementsAre(kB));
   });
 }
 
 TEST(Verification, AnOnlyCopyThatVanishesIsCritical) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA}, 10);
-    AddReplicated(world, {kA}, 0);
+    const ShardId shard = world.AddReplicated({kA}, 10);
+    world.AddReplicated({kA}, 0);
     EXPECT_EQ(StatusOf(world).verdict, Severity::kOk);
     world.node(kA).copies.clear();
     EXPECT_EQ(StatusOf(world).verdict, Severity::kCritical);
@@ -108,7 +103,7 @@ TEST(Verification, AnOnlyCopyThatVanishesIsCritical) {
 
 TEST(Verification, ALostShardIsCriticalUnderEveryLeaderUntilItIsGivenUp) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA}, 100);
+    const ShardId shard = world.AddReplicated({kA}, 100);
     world.Verify(false);
     world.RunFor(seconds(2));
     world.node(kA).copies.clear();
@@ -128,7 +123,7 @@ TEST(Verification, ALostShardIsCriticalUnderEveryLeaderUntilItIsGivenUp) {
 
 TEST(Verification, HealIsNotAdvisedForADownNodeThatHasOnlyUnreplicatedPoints) {
   InWorld([](World& world) {
-    AddReplicated(world, {kA}, 100);
+    world.AddReplicated({kA}, 100);
     world.Verify(false);
     world.RunFor(seconds(2));
     world.Crash(kA, minutes(1));
@@ -141,7 +136,7 @@ TEST(Verification, HealIsNotAdvisedForADownNodeThatHasOnlyUnreplicatedPoints) {
 
 TEST(Verification, ASplitDatabaseWaitsForItsRefillInsteadOfARebalance) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB}, 10);
+    const ShardId shard = world.AddReplicated({kA, kB}, 10);
     const auto commands = [&] {
       ClusterFacts facts = FactsOf(world);
       CensusReport report = *facts.health.census;
@@ -184,7 +179,7 @@ TEST(Verification, TheClockThatDiffersFromMostOthersIsAWarning) {
     };
     EXPECT_EQ(warnings({seconds(0), seconds(59), seconds(-1)}), "");
     EXPECT_EQ(warnings({seconds(0), seconds(-61), seconds(0)}),
-              "the clock of data node 2 is 1m1s behind the others");
+              "the clock of data node data2:8088 is 1m1s behind the others");
     EXPECT_EQ(warnings({hours(-3), hours(-3), hours(-3)}),
               "the clock of server meta is 3h0m0s ahead of the others");
   });
@@ -192,7 +187,7 @@ TEST(Verification, TheClockThatDiffersFromMostOthersIsAWarning) {
 
 TEST(Verification, AShardThatHasExpiredByOurClockIsStillCountedAndPlanned) {
   InWorld([](World& world) {
-    AddReplicated(world, {kA}, 10);
+    world.AddReplicated({kA}, 10);
     world.Commit(
         model::UpdateRetentionPolicy{"db1", "rp", {}, Duration(hours(200)).count(), {}, {}});
     const auto census = world.TakeCensus();
@@ -204,18 +199,18 @@ TEST(Verification, AShardThatHasExpiredByOurClockIsStillCountedAndPlanned) {
 
 TEST(Verification, APointThatIsOnlyInAQueueIsNotVerified) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB}, 10);
+    const ShardId shard = world.AddReplicated({kA, kB}, 10);
     world.Verify(false);
     world.RunFor(seconds(60));
     ASSERT_TRUE(IsAllVerified(world));
-    world.node(kC).queues[{kA, shard}] = {999};
+    world.node(kC).Enqueue(kA, shard, {999});
     EXPECT_EQ(StatusOf(world).verified_percent, 0U);
   });
 }
 
 TEST(Verification, ANodeThatHidesItsQueuesIsAWarningUntilItShowsThem) {
   InWorld([](World& world) {
-    AddReplicated(world, {kA, kB}, 10);
+    world.AddReplicated({kA, kB}, 10);
     world.Verify(false);
     world.node(kC).hides_queues = true;
     world.RunFor(seconds(40));
@@ -228,11 +223,11 @@ TEST(Verification, ANodeThatHidesItsQueuesIsAWarningUntilItShowsThem) {
 
 void ExpectAComparisonToOverturnAVerdict(unsigned commands_to_lose) {
   InWorld([&](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB}, 10);
+    const ShardId shard = world.AddReplicated({kA, kB}, 10);
     world.Verify(false);
     world.RunFor(seconds(60));
     auto& points = world.node(kB).copies.at(shard).points;
-    points.erase(points.begin());
+    points.erase(1);
     points.insert(999);  // The size and the version stay.
     world.RunFor(minutes(20));
     ASSERT_TRUE(IsAllVerified(world));
@@ -258,7 +253,7 @@ TEST(Verification, AnOverturnedVerdictIsForgottenAfterFailedCommits) {
 
 TEST(Verification, AComparisonOnRequestIsEvidenceAgainstAShardThatTakesWrites) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
+    const ShardId shard = world.AddReplicated({kA, kB}, 1000);
     world.Verify(false);
     WriteFor(world, shard, minutes(1));
     world.node(kB).copies.at(shard).points.erase(1);
@@ -273,7 +268,7 @@ TEST(Verification, AComparisonOnRequestIsEvidenceAgainstAShardThatTakesWrites) {
 
 TEST(Verification, TheFindingOfAComparisonOnRequestOutlastsAnOwnersAbsence) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
+    const ShardId shard = world.AddReplicated({kA, kB}, 1000);
     world.Verify(false);
     WriteFor(world, shard, minutes(1));
     world.node(kB).copies.at(shard).points.erase(1);
@@ -289,7 +284,7 @@ TEST(Verification, TheFindingOfAComparisonOnRequestOutlastsAnOwnersAbsence) {
 
 TEST(Verification, TheFindingOfAComparisonOnRequestOutlastsAJobOnTheShard) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB}, 1000);
+    const ShardId shard = world.AddReplicated({kA, kB}, 1000);
     world.Verify(false);
     WriteFor(world, shard, minutes(1));
     world.node(kB).copies.at(shard).points.erase(1);
@@ -308,7 +303,7 @@ TEST(Verification, TheFindingOfAComparisonOnRequestOutlastsAJobOnTheShard) {
 TEST(Verification, AFindingIsNotRecordedAfterTheRepairOfItsShard) {
   for (milliseconds delay{0}; delay < seconds(90); delay += milliseconds(500)) {
     InWorld([&](World& world) {
-      const ShardId shard = AddReplicated(world, {kA, kB}, 10);
+      const ShardId shard = world.AddReplicated({kA, kB}, 10);
       KeepNewestPoints(world, kB, shard, 5);
       world.Verify(false);
       world.RunFor(delay);
@@ -318,7 +313,7 @@ TEST(Verification, AFindingIsNotRecordedAfterTheRepairOfItsShard) {
                              .value);
       // A small shard's repair can fit between a comparison and the round that records it.
       world.node(kB).copies.at(shard).points = world.node(kA).copies.at(shard).points;
-      ++world.node(kB).copies.at(shard).version;
+      world.node(kB).copies.at(shard).Touch();
       world.Commit(model::AdvanceTask{
           .job = repair, .to = TaskStep::kFinished, .result = TaskResult::kDone});
       for (int second = 0; second < 15; ++second) {
@@ -331,7 +326,7 @@ TEST(Verification, AFindingIsNotRecordedAfterTheRepairOfItsShard) {
 
 TEST(Verification, AServerWithOldMetadataSaysNothingAboutShards) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB}, 10);
+    const ShardId shard = world.AddReplicated({kA, kB}, 10);
     world.Commit(model::RemoveShardOwner{shard, kB});
     HealthFacts facts = FactsOf(world).health;
     ASSERT_FALSE(Assess(facts).reasons.empty());
@@ -347,7 +342,7 @@ TEST(Verification, AServerWithOldMetadataSaysNothingAboutShards) {
 
 TEST(Verification, NamesEachIncompleteReplicaOfThree) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB, kC}, 10);
+    const ShardId shard = world.AddReplicated({kA, kB, kC}, 10);
     KeepNewestPoints(world, kA, shard, 9);
     KeepNewestPoints(world, kB, shard, 9);
     world.Verify(false);
@@ -358,7 +353,7 @@ TEST(Verification, NamesEachIncompleteReplicaOfThree) {
 
 TEST(Verification, ReportsADamagedFileAndForgetsADroppedShard) {
   InWorld([](World& world) {
-    const ShardId shard = AddReplicated(world, {kA, kB}, 10);
+    const ShardId shard = world.AddReplicated({kA, kB}, 10);
     world.unmergeable.insert(shard);
     world.Verify(true);
     world.RunFor(seconds(60));
@@ -372,8 +367,8 @@ TEST(Verification, ReportsADamagedFileAndForgetsADroppedShard) {
 
 TEST(Verification, HealComparesFirstEvenWithoutVerification) {
   InWorld([](World& world) {
-    AddReplicated(world, {kA, kB, kC}, 10);
-    const ShardId incomplete = AddReplicated(world, {kA, kB, kC}, 10);
+    world.AddReplicated({kA, kB, kC}, 10);
+    const ShardId incomplete = world.AddReplicated({kA, kB, kC}, 10);
     KeepNewestPoints(world, kC, incomplete, 9);
     const auto census = world.TakeCensus();
     placement::Layout layout = placement::LayoutOf(world.cluster(), *census, WallTime{}, {});
@@ -381,8 +376,20 @@ TEST(Verification, HealComparesFirstEvenWithoutVerification) {
     const placement::Plan plan = placement::PlanHeal(layout);
     ASSERT_EQ(plan.moves.size(), 1U);
     EXPECT_EQ(plan.moves[0].shard, incomplete);
-    EXPECT_EQ(plan.moves[0].reason, "the replica on 3 is incomplete");
+    EXPECT_EQ(plan.moves[0].reason, "the replica on data3:8088 is incomplete");
   });
+}
+
+std::string ConditionsOfCopies(World& world) {
+  const auto census = world.TakeCensus();
+  std::string text;
+  for (const auto& [id, shard] : world.shards) {
+    for (const fitness::JudgedCopy& copy : fitness::Judge(*census).OfShard(id).copies) {
+      text += "; shard " + std::to_string(id.value()) + " on " + copy.address() + ":";
+      for (const std::string& name : NamesOf(copy.conditions)) text += " " + name;
+    }
+  }
+  return text;
 }
 
 /// Node 1 never loses files, and gets every point, so that a repair is always possible.
@@ -416,8 +423,8 @@ TEST(Verification, OkAndFullyVerifiedMeansThatEveryOwnerHasEveryPoint) {
   for (std::uint64_t seed = 1; seed <= seeds && !HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     testing::sim::InShardWorld(seed, 3, [&](World& world) {
-      const std::vector<ShardId> shards = {AddReplicated(world, {kA, kB}, 20),
-                                           AddReplicated(world, {kA, kB, kC}, 20)};
+      const std::vector<ShardId> shards = {world.AddReplicated({kA, kB}, 20),
+                                           world.AddReplicated({kA, kB, kC}, 20)};
       const bool repairs = seed % 4 != 0;
       world.Verify(repairs);
       world.lost_outcome_chance = 0.05;
@@ -428,10 +435,16 @@ TEST(Verification, OkAndFullyVerifiedMeansThatEveryOwnerHasEveryPoint) {
       }
       world.RunFor(World::kGrace);  // The last writes are acknowledged.
       if (world.MissingPoints() > 0) ++damaged_runs;
-      const Instant end = world.now() + minutes(repairs ? 40 : 15);
+      // Only a restart ends the condition `unloaded`, of a node that has started without its files.
+      world.RunFor(minutes(11));
+      for (const NodeId node : {kB, kC}) {
+        if (!model::DisksOf(world.cluster()).Find(node)->unloaded.empty())
+          world.Crash(node, seconds(1));
+      }
+      const Instant end = world.now() + minutes(repairs ? 29 : 4);
       while (world.now() < end && !IsAllVerified(world)) world.RunFor(seconds(1));
       if (repairs || IsAllVerified(world)) {
-        EXPECT_TRUE(IsAllVerified(world));
+        EXPECT_TRUE(IsAllVerified(world)) << ConditionsOfCopies(world);
         EXPECT_EQ(world.MissingPoints(), 0U);
       } else {
         EXPECT_EQ(StatusOf(world).verdict == Severity::kOk, world.MissingPoints() == 0);

@@ -5,4 +5,4 @@ almanac_library(server_nodes SOURCES data_nodes.cc
   PRIVATE_DEPS almanac_http_json)
 
 almanac_test(data_nodes_test PROGRAM server_tests
-  SOURCES data_nodes_test.cc DEPS almanac_server_nodes almanac_testing)
+  SOURCES data_nodes_test.cc DEPS almanac_server_nodes almanac_sim_shards)

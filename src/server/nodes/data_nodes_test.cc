@@ -134,7 +134,7 @@ TEST_F(DataNodesTest, AStopDoesNotWaitForTheOutcomeOfARemoval) {
 TEST_F(DataNodesTest, WhoFellMeanwhileSpeaksOfNoLastCopies) {
   Must(Register());
   MakeShardOnNode();
-  node.disks[kNode][ShardId(1)] = {1};
+  node.Points(kNode, ShardId(1)) = {1};
   node.on_list = [&](const std::string& address) {
     if (address != kNode) return;
     raft().SetSuccessor(RaftId(2));
@@ -149,7 +149,7 @@ TEST_F(DataNodesTest, PointsWrittenDuringARemovalStayOnTheDisk) {
   Must(Register());
   MakeShardOnNode();
   node.on_list = [&](const std::string&) {
-    if (!nodes.FindByTcpAddress(kNode)) node.disks[kNode][ShardId(1)] = {1};
+    if (!nodes.FindByTcpAddress(kNode)) node.Points(kNode, ShardId(1)) = {1};
   };
   const auto removed = nodes.Remove(kNode, supervisor::Force::kNo);
   ASSERT_FALSE(removed);
@@ -170,7 +170,7 @@ TEST_F(DataNodesTest, AnUnlistedCopyKeepsTheFilesAndTheGroup) {
 
 TEST_F(DataNodesTest, AShardThatTheMetadataLacksKeepsTheFiles) {
   Must(Register());
-  node.disks[kNode][ShardId(77)] = {1};
+  node.Points(kNode, ShardId(77)) = {1};
   ASSERT_TRUE(nodes.Remove(kNode, supervisor::Force::kNo));
   EXPECT_EQ(node.leaves, 0);
 }
@@ -178,10 +178,10 @@ TEST_F(DataNodesTest, AShardThatTheMetadataLacksKeepsTheFiles) {
 TEST_F(DataNodesTest, HiddenHandoffQueuesKeepTheFiles) {
   Must(Register());
   MakeShardOnNode();
-  node.queues["d2:8086"] = {datanode::HandoffQueues::State::kHidden, {}, "HTTP 401"};
+  node.HostAt("d2").hides_queues = true;
   const auto removed = nodes.Remove("d2:8088", supervisor::Force::kNo);
   ASSERT_TRUE(removed) << removed.error().message;
-  EXPECT_NE(removed->warning.find("HTTP 401"), std::string::npos);
+  EXPECT_NE(removed->warning.find("status 401"), std::string::npos);
   EXPECT_EQ(node.leaves, 0);
 }
 

@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A node that returns without its copies is disowned and refilled, and gets no clients meanwhile.
-#include "datanode/marker.h"
 #include "model/conditions/evidence.h"
 #include "supervisor/census/job_history.h"
 #include "supervisor/disks/refill_plan.h"
@@ -12,35 +11,58 @@ namespace almanac::supervisor::job_test {
 namespace {
 
 using model::DiskKind;
-using Volume = std::map<ShardId, testing::sim::SimCopy>;
+struct Volume {
+  std::map<ShardId, testing::sim::SimCopy> copies{};
+  std::map<ShardId, testing::sim::SimMarker> markers{};
+};
 
-/// What ReturnWatch does, with the census of a simulated world.
+Volume VolumeOf(World& world, NodeId node) {
+  return {world.node(node).copies, world.node(node).markers};
+}
+
+/// The production leader, which has seen the shards that exist.
 class Leader {
  public:
-  explicit Leader(World& world, Refiller refiller = Refiller::kLeader)
-      : world_(world), refiller_(refiller) {
-    for (const NodeId node : {kA, kB, kC}) Mark(node, {});
-    NoteWrittenShards();
+  explicit Leader(World& world, bool refills = true) : world_(world) {
+    world.settings.shards.auto_refill = refills;
+    world.ChangeLeader();
+    world.RunFor(seconds(3));
   }
 
-  /// The node comes back with this volume, and the leader records it. Returns what the disk is.
-  DiskKind Restart(NodeId node, Volume volume = {}) {
-    world_.RunFor(std::chrono::milliseconds(50));
-    world_.node(node).copies = std::move(volume);
-    const auto census = world_.TakeCensus();
-    // The simulation has no file times, so only a marker shows that a disk is old.
-    const DiskFinding found = IdentifyDisk(RecordedEpoch(world_.cluster(), node),
-                                           *census->Find(node)->listing, WallTime{});
-    Mark(node, found);
-    return found.kind;
+  /// The nodes come back with these volumes. Returns when the leader has recorded them.
+  void Restart(const std::map<NodeId, Volume>& volumes) {
+    for (const auto& [id, volume] : volumes) {
+      world_.Crash(id, std::chrono::milliseconds(1));
+      world_.node(id).copies = volume.copies;
+      world_.node(id).markers = volume.markers;
+    }
+    const auto before = world_.metadata();
+    for (const auto& [id, volume] : volumes) {
+      for (int i = 0; i < 1000 && RecordedEpoch(world_.cluster(), id) == RecordedEpoch(*before, id);
+           ++i)
+        world_.RunFor(std::chrono::milliseconds(10));
+    }
+  }
+  /// Returns what the leader takes the disk for.
+  DiskKind Restart(NodeId node, const Volume& volume = {}) {
+    DiskKind kind = DiskKind::kForeign;
+    world_.on_entry = [&](const auto& /*before*/, const model::Command& command) {
+      if (const auto* record = std::get_if<model::RecordDisk>(&command)) kind = record->kind;
+    };
+    Restart({{node, volume}});
+    world_.on_entry = nullptr;
+    return kind;
   }
 
-  /// Returns the job that it has started, or 0.
+  /// Returns the refill that the leader has started since the last call or starts soon, or 0.
   JobId Refill() {
-    const model::Outcome outcome = world_.Commit(
-        PlanRefills(world_.cluster(), *world_.TakeCensus(), refiller_, world_.wall_now()));
-    EXPECT_EQ(outcome.error, "");
-    return JobId(outcome.value);
+    for (int i = 0; i < 800; ++i) {
+      for (const auto& job : model::JobsOf(world_.cluster()).jobs) {
+        if (job->id > last_ && job->kind == model::JobKind::kHeal) return last_ = job->id;
+      }
+      world_.RunFor(std::chrono::milliseconds(5));
+    }
+    return {};
   }
 
   /// What keeps the node from clients.
@@ -50,29 +72,8 @@ class Leader {
   }
 
  private:
-  void Mark(NodeId node, const DiskFinding& found) {
-    const std::uint64_t epoch = NextEpoch(found.recorded, world_.random().Next());
-    Volume& volume = world_.node(node).copies;
-    std::erase_if(volume, [](const auto& copy) { return datanode::IsMarker(copy.first); });
-    volume[datanode::MarkerOf(epoch)].points = {0};
-    EXPECT_EQ(world_.Commit(model::RecordDisk{node, found.recorded, epoch, found.kind, found.shown})
-                  .error,
-              "");
-  }
-
-  void NoteWrittenShards() {
-    model::NoteShards written;
-    const auto census = world_.TakeCensus();
-    for (const DataNodeReport& node : census->nodes) {
-      for (const ListedCopy& copy : node.listing->copies) {
-        written.notes.push_back({.shard = copy.shard, .bytes = copy.bytes});
-      }
-    }
-    world_.Commit(written);
-  }
-
   World& world_;
-  const Refiller refiller_;
+  JobId last_;
 };
 
 TEST(Refill, OneEntryDisownsEveryCopyOfANewDiskAndItsWritesAreKept) {
@@ -81,15 +82,23 @@ TEST(Refill, OneEntryDisownsEveryCopyOfANewDiskAndItsWritesAreKept) {
       std::vector<ShardId> shards(count);
       for (ShardId& shard : shards) shard = world.AddShard({kA, kB}, 10);
       Leader leader(world);
-      EXPECT_EQ(leader.Restart(kB, {{shards.back(), {.points = {9999}}}}), DiskKind::kNew);
-      EXPECT_EQ(leader.Lacking(kB), count);
-      const std::uint64_t commits = world.commits;
+      const WallTime after_start{world.wall_now().unix_nanos + 2'000'000};
+      EXPECT_EQ(
+          leader.Restart(kB, {{{shards.back(), {.points = {9999}, .modified = after_start}}}}),
+          DiskKind::kNew);
+      EXPECT_EQ(model::DisksOf(world.cluster()).Find(kB)->displaced.size(), count);
+      world.on_entry = [&](const model::Cluster& before, const model::Command& /*command*/) {
+        if (model::JobsOf(before).last_id == model::JobsOf(world.cluster()).last_id) return;
+        EXPECT_EQ(model::FindShard(before, shards.front()).owners->size(), 2U);
+        for (const ShardId shard : shards) EXPECT_THAT(world.Owners(shard), ElementsAre(kA));
+      };
       const JobId id = leader.Refill();
-      EXPECT_EQ(world.commits, commits + 1);
-      for (const ShardId shard : shards) EXPECT_THAT(world.Owners(shard), ElementsAre(kA));
+      world.on_entry = nullptr;
       EXPECT_EQ(TaskOf(world, id).shard, shards.back()) << "it takes writes";
       EXPECT_EQ(leader.Lacking(kB), count);
+      CountListingsOfJobs(world);
       world.RunFor(seconds(400));
+      world.tick = &Supervisor::Tick;
       EXPECT_EQ(JobOf(world, id).state, JobState::kDone);
       for (const ShardId shard : shards) EXPECT_THAT(world.Owners(shard), ElementsAre(kA, kB));
       EXPECT_EQ(world.MissingPoints(), 0U);
@@ -109,9 +118,9 @@ TEST(Refill, TheSameDiskIsNeverMergedOrRefilled) {
     const ShardId dropped = world.AddShard({kA, kB}, 10);
     const ShardId shrunk = world.AddShard({kA, kB}, 1000);
     Leader leader(world);
-    Volume volume = world.node(kB).copies;
-    volume.erase(dropped);
-    volume[shrunk].points = {11};
+    Volume volume = VolumeOf(world, kB);
+    volume.copies.erase(dropped);
+    volume.copies[shrunk].points = {11};
     EXPECT_EQ(leader.Restart(kB, volume), DiskKind::kSame);
     EXPECT_EQ(leader.Refill(), JobId());
     EXPECT_EQ(leader.Lacking(kA) + leader.Lacking(kB), 0U);
@@ -124,9 +133,8 @@ TEST(Refill, NeedsAnotherOwnerThatRunsOnItsRecordedDisk) {
     const ShardId both = world.AddShard({kA, kB}, 10);
     const ShardId late = world.AddShard({kB, kC}, 10);
     Leader leader(world);
-    world.Crash(kC, seconds(5));
-    leader.Restart(kA, {{both, {.points = {1, 2}}}});
-    leader.Restart(kB);
+    world.Crash(kC, seconds(10));
+    leader.Restart({{kA, {{{both, {.points = {1, 2}}}}}}, {kB, {}}});
     EXPECT_EQ(leader.Refill(), JobId());
     world.RunFor(seconds(6));
     const JobId id = leader.Refill();
@@ -142,10 +150,9 @@ TEST(Refill, VolumesThatAllNodesHadLeftAreValidWhenTheyReturn) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
     Leader leader(world);
-    const Volume of_a = world.node(kA).copies;
-    const Volume of_b = world.node(kB).copies;
-    leader.Restart(kA);
-    leader.Restart(kB);
+    const Volume of_a = VolumeOf(world, kA);
+    const Volume of_b = VolumeOf(world, kB);
+    leader.Restart({{kA, {}}, {kB, {}}});
     EXPECT_EQ(leader.Refill(), JobId());
     EXPECT_EQ(leader.Restart(kA, of_a), DiskKind::kOld);
     EXPECT_EQ(leader.Restart(kB, of_b), DiskKind::kOld);
@@ -158,8 +165,8 @@ TEST(Refill, VolumesThatAllNodesHadLeftAreValidWhenTheyReturn) {
 TEST(Refill, WithoutAutoRefillAVolumeThatWasLeftStaysOld) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
-    Leader leader(world, Refiller::kNobody);
-    const Volume volume = world.node(kB).copies;
+    Leader leader(world, /*refills=*/false);
+    const Volume volume = VolumeOf(world, kB);
     leader.Restart(kB);
     EXPECT_EQ(leader.Refill(), JobId());
     world.node(kA).copies[shard].points.erase(1);
@@ -184,8 +191,8 @@ TEST(Refill, WithoutAutoRefillAVolumeThatWasLeftStaysOld) {
 TEST(Refill, AnOldDiskIsUnfitIfAllPointsOfItsShardWereDeleted) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
-    Leader leader(world, Refiller::kNobody);
-    const Volume volume = world.node(kB).copies;
+    Leader leader(world, /*refills=*/false);
+    const Volume volume = VolumeOf(world, kB);
     ASSERT_EQ(leader.Restart(kB, volume), DiskKind::kSame);
     for (const NodeId node : {kA, kB}) world.node(node).copies[shard].points.clear();
     world.Commit(model::NoteShards{.notes = {{.shard = shard}}});
@@ -201,7 +208,7 @@ TEST(Refill, AnOldCopyWithoutAValueOfItsOwnIsReplaced) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
     Leader leader(world);
-    const Volume snapshot = world.node(kB).copies;
+    const Volume snapshot = VolumeOf(world, kB);
     leader.Restart(kB, snapshot);
     world.Write(shard);
     world.RunFor(seconds(3));
@@ -227,7 +234,7 @@ TEST(Refill, DoesNotMergeFilesThatReappear) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA, kB}, 10);
     Leader leader(world);
-    const Volume volume = world.node(kB).copies;
+    const Volume volume = VolumeOf(world, kB);
     leader.Restart(kB);
     const JobId id = leader.Refill();
     ASSERT_THAT(world.Owners(shard), ElementsAre(kA));

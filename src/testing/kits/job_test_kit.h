@@ -23,6 +23,7 @@ using std::chrono::hours;
 using std::chrono::seconds;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+using testing::sim::PointSet;
 using World = testing::sim::ShardWorld;
 
 inline constexpr NodeId kA(1);
@@ -56,6 +57,11 @@ inline void AtStep(World& world, TaskStep step, std::function<void()> action) {
   world.on_step = [step, action = std::move(action)](const model::AdvanceTask& taken) {
     if (taken.to == step) action();
   };
+}
+/// Stops the census, so that `listings` counts only those of the jobs from now on.
+inline void CountListingsOfJobs(World& world) {
+  world.tick = [](Supervisor& leader) { leader.jobs().Tick(); };
+  world.listings = 0;
 }
 inline bool Holds(World& world, NodeId node, ShardId shard) {
   return world.node(node).copies.contains(shard);

@@ -26,7 +26,7 @@ using std::chrono::minutes;
 /// Gathers the facts for the cluster's status as the status route would on a healthy leader.
 inline ClusterFacts FactsOf(World& world) {
   ClusterFacts facts;
-  facts.health.census = world.RefreshActivity(Instant::max());
+  facts.health.census = world.TakeCensus();
   facts.instant = world.now();
   facts.watches_activity = true;
   facts.cluster = facts.health.census->cluster;
@@ -43,17 +43,6 @@ inline ClusterStatus StatusOf(World& world) { return AssessCluster(FactsOf(world
 inline bool IsAllVerified(World& world) {
   const ClusterStatus status = StatusOf(world);
   return status.verdict == Severity::kOk && status.verified_percent == 100;
-}
-
-inline ShardId AddReplicated(World& world, const std::vector<NodeId>& owners, unsigned points) {
-  const ShardId shard = world.AddShard(owners, points);
-  world.Commit(model::UpdateRetentionPolicy{"db" + std::to_string(shard.value()),
-                                            "rp",
-                                            {},
-                                            {},
-                                            static_cast<std::uint32_t>(owners.size()),
-                                            {}});
-  return shard;
 }
 
 inline ShardTally TallyOf(World& world) { return *world.TakeCensus()->shards; }

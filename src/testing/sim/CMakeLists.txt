@@ -9,8 +9,10 @@ set_source_files_properties(fiber.cc PROPERTIES COMPILE_OPTIONS -U_FORTIFY_SOURC
 almanac_library(sim SOURCES ${sim_sources} DEPS almanac_raft)
 # What only simulated processes need.
 almanac_library(sim_http SOURCES http.cc DEPS almanac_sim almanac_http_client)
-almanac_library(sim_shards SOURCES shard_world.cc sim_data_node.cc DEPS almanac_sim almanac_supervisor_jobs almanac_supervisor_verify)
-almanac_library(sim_jobs SOURCES job_checker.cc job_scenario.cc sim_disks.cc DEPS almanac_supervisor_orders almanac_sim_shards)
+almanac_library(sim_shards
+  SOURCES shard_world.cc supervised/cluster.cc supervised/host.cc supervised/hosts.cc supervised/server.cc
+  DEPS almanac_gateway almanac_http_json almanac_sim_http almanac_supervisor almanac_supervisor_orders almanac_testing)
+almanac_library(sim_jobs SOURCES job_checker.cc job_scenario.cc sim_disks.cc DEPS almanac_sim_shards)
 if(ALMANAC_TESTS)
   # The same simulator over the adapter whose guards can be switched off.
   almanac_library(sim_guard_switches SOURCES ${sim_sources} DEPS almanac_raft_guard_switches)

@@ -34,6 +34,18 @@ std::pair<const model::ShardJob*, const model::ShardTask*> WorkOn(const model::C
 
 }  // namespace
 
+JobChecker::JobChecker(ShardWorld& world) : world_(world) {
+  world.on_entry = std::bind_front(&JobChecker::OnEntry, this);
+  world.on_transfer = std::bind_front(&JobChecker::OnTransfer, this);
+  world.on_remove = std::bind_front(&JobChecker::OnRemove, this);
+}
+
+JobChecker::~JobChecker() {
+  world_.on_entry = nullptr;
+  world_.on_transfer = nullptr;
+  world_.on_remove = nullptr;
+}
+
 void JobChecker::Report(const model::Cluster& cluster, ShardId shard, NodeId node,
                         const std::string& what) {
   std::string subject = "the cluster";
@@ -47,22 +59,20 @@ void JobChecker::Report(const model::Cluster& cluster, ShardId shard, NodeId nod
 
 void JobChecker::Drop(ShardId shard, const PointSet& points) {
   History& history = shards.at(shard);
-  for (auto& [id, node] : world_.nodes()) {
-    if (node.is_up && node.copies.contains(shard))
-      node.copies.at(shard).points = Without(PointsOf(node, shard), points);
+  for (SimHost& node : world_.hosts) {
+    if (node.answers() && node.copies.contains(shard)) node.copies.at(shard).points -= points;
   }
-  for (const std::uint64_t point : points) {
-    history.dropped.insert(point);
-    history.settled_values.erase(point);
-  }
-  history.settled = Without(history.settled, points);
+  history.dropped |= points;
+  std::erase_if(history.settled_values,
+                [&](const auto& each) { return points.contains(each.first); });
+  history.settled -= points;
 }
 
 void JobChecker::Overwrite(ShardId shard, std::uint64_t point) {
   const std::uint64_t value = ++shards.at(shard).values[point];
   for (const NodeId owner : world_.Owners(shard)) {
-    SimDataNode& node = world_.node(owner);
-    if (node.is_up && node.copies.contains(shard)) node.copies.at(shard).values[point] = value;
+    SimHost& node = world_.node(owner);
+    if (node.answers() && node.copies.contains(shard)) node.copies.at(shard).values[point] = value;
   }
 }
 
@@ -97,23 +107,23 @@ bool JobChecker::IsOld(ShardId shard, NodeId node) const {
 bool JobChecker::IsEmptiedWithoutSoundCopy(const model::Cluster& cluster, ShardId shard) const {
   return shards.at(shard).settled.empty() &&
          std::ranges::none_of(world_.Owners(shard), [&](NodeId owner) {
-           return world_.node(owner).is_up && world_.node(owner).copies.contains(shard) &&
+           return world_.node(owner).answers() && world_.node(owner).copies.contains(shard) &&
                   !IsUnrecorded(owner) && !model::DisksOf(cluster).IsDisplaced(shard, owner);
          });
 }
 
 bool JobChecker::IsUnrecorded(NodeId node) const {
-  return world_.node(node).marker != supervisor::RecordedEpoch(world_.cluster(), node);
+  return !world_.node(node).IsMarked(world_.cluster());
 }
 
 bool JobChecker::HasJustStarted(NodeId node) const {
-  return world_.node(node).returned_at > world_.now() - kUnnoticedStart;
+  return world_.node(node).Uptime() < kUnnoticedStart;
 }
 
 PointSet JobChecker::OnlyOn(ShardId shard, NodeId node, const std::vector<NodeId>& others) const {
   const PointSet& settled = shards.at(shard).settled;
-  PointSet points = Without(settled, Without(settled, PointsOf(world_.node(node), shard)));
-  for (const NodeId other : others) points = Without(points, PointsOf(world_.node(other), shard));
+  PointSet points = settled & world_.node(node).PointsOf(shard);
+  for (const NodeId other : others) points -= world_.node(other).PointsOf(shard);
   return points;
 }
 
@@ -162,7 +172,7 @@ void JobChecker::CheckDisowning(const model::Cluster& before, const model::Comma
   const std::vector<NodeId> owners = world_.Owners(shard);
   const auto is_excused = [&](NodeId owner) {
     return IsUnrecorded(owner) &&
-           (!has_asked || !world_.node(owner).is_up || HasJustStarted(owner));
+           (!has_asked || !world_.node(owner).answers() || HasJustStarted(owner));
   };
   if (!OnlyOn(shard, node, owners).empty() && std::ranges::none_of(owners, is_excused)) {
     Report(before, shard, node, "disowns the last sound copy");
@@ -192,7 +202,7 @@ void JobChecker::OnTransfer(ShardId shard, NodeId source, const SimCopy& copy,
   if (!copy.is_old) return;
   const bool has_consent = HasConsent(world_.cluster(), shard, source);
   History& history = shards.at(shard);
-  for (const std::uint64_t point : points) {
+  for (const std::uint64_t point : points.List()) {
     if (has_consent) {
       history.settled_drops.erase(point);
       history.settled_values.erase(point);
@@ -216,7 +226,7 @@ void JobChecker::OnRemove(ShardId shard, NodeId node) {
   }
   const auto has_consent = [&](NodeId each) { return HasConsent(world_.cluster(), shard, each); };
   const auto is_unnoticed = [&](NodeId owner) {
-    return HasJustStarted(owner) || (IsUnrecorded(owner) && !world_.node(owner).is_up);
+    return HasJustStarted(owner) || (IsUnrecorded(owner) && !world_.node(owner).answers());
   };
   const model::ShardTask* task = WorkOn(world_.cluster(), shard).second;
   const bool is_ordered = task != nullptr && task->kind == model::TaskKind::kErase &&
@@ -228,9 +238,9 @@ void JobChecker::OnRemove(ShardId shard, NodeId node) {
 }
 
 void JobChecker::CheckValues() {
-  const model::Cluster& cluster = world_.cluster();
   const auto census = world_.TakeCensus();
-  const supervisor::fitness::Judge judge(*census);
+  const model::Cluster& cluster = world_.cluster();
+  const supervisor::fitness::Judge judge({*census, cluster, world_.wall_now()});
   for (const auto& [shard, history] : shards) {
     if (history.is_loss_known || IsEmptiedWithoutSoundCopy(cluster, shard)) continue;
     for (const supervisor::fitness::JudgedCopy& copy : judge.OfShard(shard).copies) {
@@ -239,8 +249,8 @@ void JobChecker::CheckValues() {
       const bool is_barred = model::DisksOf(cluster).IsDisplaced(shard, owner) &&
                              !IsFit(copy.conditions, supervisor::fitness::Purpose::kRead);
       if (is_barred || IsUnrecorded(owner)) continue;
-      const SimDataNode& node = world_.node(owner);
-      for (const std::uint64_t point : PointsOf(node, shard)) {
+      const SimHost& node = world_.node(owner);
+      for (const std::uint64_t point : node.PointsOf(shard).List()) {
         const auto value = history.settled_values.find(point);
         if (history.settled_drops.contains(point)) {
           Report(cluster, shard, owner, "serves a revived point");
@@ -254,8 +264,8 @@ void JobChecker::CheckValues() {
 }
 
 void JobChecker::CheckEnd() {
-  CheckValues();
-  const model::Cluster& cluster = world_.cluster();
+  const auto metadata = world_.metadata();
+  const model::Cluster& cluster = *metadata;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
       Report(cluster, task.shard, task.source, "does not end");
@@ -267,10 +277,11 @@ void JobChecker::CheckEnd() {
       if (history.is_loss_known || IsUnrecorded(owner) ||
           model::DisksOf(cluster).IsDisplaced(shard, owner))
         continue;
-      if (Without(history.settled, PointsOf(world_.node(owner), shard)).empty()) continue;
+      if ((history.settled - world_.node(owner).PointsOf(shard)).empty()) continue;
       Report(cluster, shard, owner, "counts an incomplete copy as sound");
     }
   }
+  CheckValues();
 }
 
 void JobChecker::CheckHomes(const std::string& database, model::UnixNanos time) {
@@ -283,12 +294,12 @@ void JobChecker::CheckHomes(const std::string& database, model::UnixNanos time) 
   std::vector<NodeId> owners = world_.Owners(first->first);
   // New groups rightly avoid the owners that a failed drain or heal has left.
   std::erase_if(owners, [&](NodeId node) {
-    return !world_.node(node).is_up ||
+    return !world_.node(node).answers() ||
            model::PlacementOf(world_.cluster()).MarksOf(node).is_draining;
   });
   world_.Commit(model::CreateShardGroup{database, "rp", time});
   std::vector<NodeId> homes = world_.Owners(world_.cluster().public_state().max_shard_id);
-  std::erase_if(homes, [&](NodeId node) { return !world_.node(node).is_up; });
+  std::erase_if(homes, [&](NodeId node) { return !world_.node(node).answers(); });
   std::ranges::sort(owners);
   std::ranges::sort(homes);
   // The numbers differ if a job has failed to bring the shards to the replication factor.

@@ -18,7 +18,7 @@ namespace almanac::testing::sim {
 /// The kinds of violation that a run has shown, each with its first instance.
 using Violations = std::map<std::string, std::string>;
 
-class JobChecker final : public WorldObserver {
+class JobChecker {
  public:
   /// What clients have done to a shard.
   struct History {
@@ -34,15 +34,10 @@ class JobChecker final : public WorldObserver {
   };
 
   /// Observes the world for as long as this object lives.
-  explicit JobChecker(ShardWorld& world) : world_(world) { world.observer = this; }
-  ~JobChecker() override { world_.observer = nullptr; }
+  explicit JobChecker(ShardWorld& world);
+  ~JobChecker();
   JobChecker(const JobChecker&) = delete;
   JobChecker& operator=(const JobChecker&) = delete;
-
-  void OnEntry(const model::Cluster& before, const model::Command& command) override;
-  void OnTransfer(ShardId shard, NodeId source, const SimCopy& copy,
-                  const PointSet& points) override;
-  void OnRemove(ShardId shard, NodeId node) override;
 
   /// A client's drop. As on real nodes, it reaches every copy on a running node, owned or not.
   void Drop(ShardId shard, const PointSet& points);
@@ -65,6 +60,9 @@ class JobChecker final : public WorldObserver {
   std::function<void(const model::Cluster&, const model::Command&)> on_entry;
 
  private:
+  void OnEntry(const model::Cluster& before, const model::Command& command);
+  void OnTransfer(ShardId shard, NodeId source, const SimCopy& copy, const PointSet& points);
+  void OnRemove(ShardId shard, NodeId node);
   void CheckDisowning(const model::Cluster& before, const model::Command& command, ShardId shard,
                       NodeId node);
   void CheckLifting(const model::Cluster& before, const model::Command& command, ShardId shard,

@@ -12,7 +12,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/log.h"
 #include "model/conditions/evidence.h"
 #include "supervisor/fitness/judge.h"
 #include "testing/kits/job_test_kit.h"
@@ -24,23 +23,33 @@ namespace {
 
 /// So many seeds reach every kind of job, and each step of a move with each fault.
 constexpr std::uint64_t kSeedsForCoverage = 6480;
+constexpr std::uint64_t kUsualSeeds = 80;
 
 std::uint64_t Setting(const char* name, std::uint64_t fallback) {
   const char* value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): one thread.
   return value != nullptr ? std::stoull(value) : fallback;
 }
 
-void ExpectFullCoverage(const std::set<std::string>& coverage) {
-  const auto expect = [&](const std::string& item) {
-    EXPECT_TRUE(coverage.contains(item)) << item;
-  };
-  for (const std::string job :
-       {"move", "rebalance", "drain", "heal", "repair", "compare", "copy", "remove", "sweep"})
-    expect("job " + job);
-  for (const std::string task :
-       {"move", "add", "drop", "repair", "compare", "retire", "erase", "refill"})
-    expect("task " + task);
-  expect("late write");
+/// The usual number of seeds completes each of these.
+std::vector<std::string> Claims(bool is_full) {
+  std::vector<std::string> claims;
+  for (const std::string job : {"rebalance", "drain", "heal", "repair"})
+    claims.push_back("job " + job + ": done");
+  for (const std::string task : {"move", "add", "drop", "repair", "refill"})
+    claims.push_back("task " + task + ": done");
+  for (const std::string fault : {"restart", "lost-log", "new-disk", "old-disk", "removal",
+                                  "cancel", "new-leader", "clock-jump"})
+    claims.push_back("fault " + fault);
+  if (!is_full) return claims;
+  for (const std::string job : {"move", "compare", "copy", "remove", "sweep"})
+    claims.push_back("job " + job + ": done");
+  claims.insert(claims.end(),
+                {"task compare: done", "task retire: done", "task erase: done", "late write"});
+  return claims;
+}
+
+void ExpectEveryAim(const std::set<std::string>& aims) {
+  const auto expect = [&](const std::string& item) { EXPECT_TRUE(aims.contains(item)) << item; };
   for (const std::string step : {"clear", "copy", "join", "catch-up", "retire"}) {
     for (const char* fault : {"cancel", "new-leader", "clock-jump"})
       expect(fault + (" job " + step));
@@ -52,18 +61,19 @@ void ExpectFullCoverage(const std::set<std::string>& coverage) {
 }
 
 TEST(JobFaults, NoJobActsOnEvidenceFromAnotherDisk) {
-  log::SetSink([](log::Level, std::string_view) {}, log::Level::kError);
   const std::uint64_t first = Setting("ALMANAC_FIRST_SEED", 1);
-  const std::uint64_t seeds = Setting("ALMANAC_SEEDS", 40);
+  const std::uint64_t seeds = Setting("ALMANAC_SEEDS", kUsualSeeds);
   const SystemClock clock;
   const Deadline deadline = clock.Now() + std::chrono::seconds(Setting("ALMANAC_SECONDS", 86'400));
   std::map<std::string, std::vector<std::string>> found;
-  std::set<std::string> coverage;
+  Coverage coverage;
+  std::set<std::string> aims;
   std::uint64_t count = 0;
   for (; count < seeds && clock.Now() < deadline; ++count) {
     ScenarioResult result =
         RunJobScenario(first + count, model::kSupportedLevel, seeds == 1 ? &std::cout : nullptr);
-    coverage.merge(result.coverage);
+    for (const auto& [kind, times] : result.coverage) coverage[kind] += times;
+    aims.merge(result.aims);
     for (const auto& [kind, where] : result.violations) {
       found[kind].push_back("seed " + std::to_string(first + count) + ", " + where);
     }
@@ -73,8 +83,10 @@ TEST(JobFaults, NoJobActsOnEvidenceFromAnotherDisk) {
     ADD_FAILURE() << kind << ": " << cases.size() << " times; first " << cases.front() << "; last "
                   << cases.back();
   }
+  const std::string unreached = ReportUnreached(coverage, Claims(count >= kSeedsForCoverage));
+  EXPECT_TRUE(unreached.empty() || count < kUsualSeeds) << unreached;
   if (count >= kSeedsForCoverage) {
-    ExpectFullCoverage(coverage);
+    ExpectEveryAim(aims);
   } else {  // This line fails job_seeds_test.
     std::cout << "Coverage was not checked; that needs " << kSeedsForCoverage << " seeds.\n";
   }
@@ -111,12 +123,13 @@ TEST(Evidence, IsRejectedOnlyAfterAChangeOfADiskThatItInvolves) {
             .moves = {{"db1"}}};
         const model::JobId job(world.Commit(start).value);
         world.Commit(model::AdvanceTask{job, 0, model::TaskStep::kQueued, model::TaskStep::kCopy});
-        world.Commit(model::RecordDisk{node, 0, 1, kind});
+        world.Commit(
+            model::RecordDisk{node, supervisor::RecordedEpoch(world.cluster(), node), 1, kind});
         for (const model::Command& command : std::vector<model::Command>{
                  start, model::AdvanceTask{job}, model::HoldTask{job}, model::MoveDatabase{job, 1},
                  model::RefillReplica{job}, model::SettleCopies{.sound = {{shard, kB}}},
                  model::RecordVerdicts{{{shard}}}, model::ChangeShardOwners{shard}}) {
-          EXPECT_EQ(world.Commit(command).error.starts_with("1 has changed its disk"),
+          EXPECT_EQ(world.Commit(command).error.starts_with("data1:8088 has changed its disk"),
                     node == kA && kind != DiskKind::kSame)
               << Name(command);
         }

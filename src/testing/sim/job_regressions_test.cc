@@ -7,7 +7,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/log.h"
 #include "model/conditions/evidence.h"
 #include "testing/kits/job_test_kit.h"
 #include "testing/sim/job_checker.h"
@@ -23,10 +22,10 @@ using model::DiskKind;
 struct Stage {
   Stage(World& running, const std::vector<NodeId>& owners)
       : world(running), shard(world.AddShard(owners, 6)) {
-    disks.refills = false;
+    world.TakeCensus();
     for (const NodeId owner : owners) disks.Snapshot(owner);
     Write(6);
-    checker.shards[shard].settled = PointsOf(world.node(owners.front()), shard);
+    checker.shards[shard].settled = world.node(owners.front()).PointsOf(shard);
   }
 
   [[nodiscard]] const testing::sim::PointSet& points() const {
@@ -58,8 +57,9 @@ struct Stage {
   }
 
   void ChangeDisk(NodeId node, DiskKind kind) {
+    const std::uint64_t epoch = RecordedEpoch(world.cluster(), node);
     disks.Restart(node, kind, Duration(), Duration());
-    RunUntil([&] { return world.node(node).is_identified; });
+    RunUntil([&] { return RecordedEpoch(world.cluster(), node) != epoch; });
   }
 
   void Start(model::StartJob command) {
@@ -80,7 +80,6 @@ struct Stage {
 };
 
 void Play(const std::vector<NodeId>& owners, const std::function<void(Stage&)>& scenario) {
-  log::SetSink([](log::Level, std::string_view) {}, log::Level::kError);
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     testing::sim::InShardWorld(seed, 3, [&](World& world) {
       Stage stage(world, owners);
@@ -116,8 +115,7 @@ TEST(JobRegressions, AnEmptiedSourceHasTakenWrites) {
     stage.RunTo(TaskStep::kCatchUp);
     stage.ChangeDisk(kB, DiskKind::kNew);
     stage.RunTo(TaskStep::kFinished);
-    EXPECT_THAT(PointsOf(stage.world.node(kC), stage.shard),
-                ::testing::IsSupersetOf(stage.points()));
+    EXPECT_TRUE((stage.points() - stage.world.node(kC).PointsOf(stage.shard)).empty());
   });
 }
 
@@ -147,7 +145,7 @@ TEST(JobRegressions, SourceAndDestinationAreEmptiedDuringAHeal) {
 // A repair overwrites no value, so the old disk must stay barred.
 TEST(JobRegressions, ARepairMeetsOutdatedValues) {
   Play({kA, kB}, [](Stage& stage) {
-    stage.checker.Overwrite(stage.shard, *stage.points().begin());
+    stage.checker.Overwrite(stage.shard, stage.points().front());
     stage.Settle();
     stage.ChangeDisk(kB, DiskKind::kOld);
     stage.Start({.kind = model::JobKind::kRepair, .tasks = {{stage.shard, TaskKind::kRepair}}});
@@ -158,7 +156,7 @@ TEST(JobRegressions, ARepairMeetsOutdatedValues) {
 
 TEST(JobRegressions, AnOldDiskReturnsAfterAllPointsWereDropped) {
   Play({kA, kB}, [](Stage& stage) {
-    stage.checker.Drop(stage.shard, stage.points());
+    stage.checker.Drop(stage.shard, testing::sim::PointSet(stage.points()));
     stage.Settle();
     stage.ChangeDisk(kB, DiskKind::kOld);
   });
@@ -187,11 +185,10 @@ TEST(JobRegressions, ACancelledUploadOutlivesItsSource) {
     stage.RunFor(seconds(70));
     EXPECT_EQ(model::JobsOf(stage.world.cluster()).last_id, stage.job) << "a sweep has started";
     EXPECT_EQ(run(model::JobKind::kCopy, copy), TaskResult::kRefused);
-    EXPECT_THAT(TaskOf(stage.world, stage.job).detail, HasSubstr("`strays merge 2 1`"));
+    EXPECT_THAT(TaskOf(stage.world, stage.job).detail, HasSubstr("`strays merge data2:8088 1`"));
     EXPECT_EQ(run(model::JobKind::kRepair, {stage.shard, TaskKind::kRetire, kB}),
               TaskResult::kDone);
-    EXPECT_THAT(PointsOf(stage.world.node(kA), stage.shard),
-                ::testing::IsSupersetOf(stage.points()));
+    EXPECT_TRUE((stage.points() - stage.world.node(kA).PointsOf(stage.shard)).empty());
   });
 }
 

@@ -12,7 +12,6 @@
 #include "model/lookups.h"
 #include "supervisor/census/shard_notes.h"
 #include "supervisor/jobs/orders/job_starter.h"
-#include "supervisor/placement/layout_of.h"
 #include "testing/sim/sim_disks.h"
 
 namespace almanac::testing::sim {
@@ -65,7 +64,7 @@ class JobScenario {
         trace_(trace),
         disks_(world),
         checker_(world) {
-    if (seed % 11 == 0) world.SetGrace(kScenarioLongGrace);
+    if (seed % 11 == 0) world.settings.shards.move_grace = kScenarioLongGrace;
   }
 
   ScenarioResult Run() && {
@@ -77,9 +76,11 @@ class JobScenario {
     if (random_.Chance(0.5)) RunOrder(random_.Below(10), 1 + random_.Below(3));
     strikes_left_ = 1;
     CleanUp();
+    if (!IsIdle()) Settle();  // A sweep has begun during the last check.
     checker_.CheckEnd();
-    if (world_.late_values > 0) coverage_.insert("late write");
-    return {std::move(checker_.violations), std::move(coverage_)};
+    if (world_.late_values > 0) ++coverage_["late write"];
+    world_.Count(coverage_);
+    return {std::move(checker_.violations), std::move(coverage_), std::move(aims_)};
   }
 
  private:
@@ -140,28 +141,31 @@ class JobScenario {
     if (is_together_) world_.Commit(model::SetPlacementRule{"d", model::PlacementRule::kTogether});
     for (std::uint64_t groups = is_together_ ? 1 + random_.Below(3) : 1; groups > 0; --groups)
       AddGroup();
-    for (auto& [id, node] : world_.nodes()) node.metadata = world_.TakeCensus()->cluster;
+    for (SimHost& node : world_.hosts) {
+      node.metadata = nullptr;
+      if (has_large_shards_) node.point_bytes = 2 << 20;
+    }
     for (const bool is_first : {true, false}) {
       for (const auto& [shard, history] : checker_.shards) {
         for (int i = 0; i < 6; ++i) world_.Write(shard, Duration());
       }
       world_.RunFor(kScenarioTick);
-      for (auto& [id, node] : world_.nodes()) {
+      for (SimHost& node : world_.hosts) {
         for (auto& [shard, copy] : node.copies) {
-          copy.cached = 0;
+          copy.Flush();
           checker_.shards.at(shard).settled = copy.points;
         }
-        if (is_first) disks_.Snapshot(id);
+        if (is_first) disks_.Snapshot(node.id);
       }
     }
     if (random_.Chance(0.15)) emptied_ = AnyShard();
     for (const auto& [shard, history] : checker_.shards) {
-      if (shard == emptied_) checker_.Drop(shard, history.settled);
+      if (shard == emptied_) checker_.Drop(shard, PointSet(history.settled));
       if (random_.Chance(0.7)) DropPoint(shard);
       Overwrite(shard);
     }
     checker_.SettleChanges();
-    disks_.refills = random_.Chance(0.8);
+    world_.settings.shards.auto_refill = random_.Chance(0.8);
     if (random_.Chance(0.2)) world_.large_gap = 3;
     if (random_.Chance(0.3)) world_.comparison_time = Milliseconds(600);
     if (random_.Chance(0.4)) world_.large_shard = AnyShard();
@@ -180,12 +184,12 @@ class JobScenario {
 
   void DropPoint(ShardId shard) {
     const PointSet& settled = checker_.shards.at(shard).settled;
-    if (settled.size() >= 10) checker_.Drop(shard, {*settled.begin()});
+    if (settled.size() >= 10) checker_.Drop(shard, {settled.front()});
   }
 
   void Overwrite(ShardId shard) {
     const PointSet& settled = checker_.shards.at(shard).settled;
-    if (!settled.empty()) checker_.Overwrite(shard, *settled.begin());
+    if (!settled.empty()) checker_.Overwrite(shard, settled.front());
   }
 
   void Write(ShardId shard) {
@@ -211,40 +215,42 @@ class JobScenario {
     disks_.Tick();
   }
 
-  /// Runs until no job has been active for longer than the leader needs to start a refill.
+  [[nodiscard]] bool IsIdle() const {
+    return std::ranges::all_of(model::JobsOf(cluster()).jobs,
+                               [](const auto& job) { return model::HasEnded(job->state); });
+  }
+
+  /// Runs until no job has been active for longer than the leader needs to start a refill, or to
+  /// record that no owner has kept its disk.
   void Settle() {
     const Instant deadline = world_.now() + kScenarioPatience;
     busy_until_ = world_.now() + std::chrono::seconds(15);
-    for (int quiet = 0; quiet < 45 && world_.now() < deadline; ++quiet) {
+    for (int quiet = 0; quiet < 100 && world_.now() < deadline; ++quiet) {
       Tick();
-      const bool is_idle = std::ranges::all_of(model::JobsOf(cluster()).jobs, [](const auto& job) {
-        return model::HasEnded(job->state);
-      });
-      if (!is_idle || !disks_.is_settled() || !strikes_.empty()) quiet = 0;
+      if (!IsIdle() || !disks_.is_settled() || !strikes_.empty()) quiet = 0;
     }
     checker_.CheckValues();  // The operator's next job could hide a fault.
   }
 
-  void Order(const supervisor::ShardOrder& order) {
-    const auto census = world_.TakeCensus();
-    const WallTime now = world_.wall_now();
-    const auto planned = supervisor::PlanJob(
-        order, census->cluster, *census, now,
-        supervisor::placement::LayoutOf(cluster(), *census, now, {order.shard}), nullptr);
-    if (!planned) return;
-    if (!planned->plan.refusals.empty()) may_be_away_from_homes_ = true;
-    if (!planned->homes.databases.empty()) world_.Commit(planned->homes);
-    if (planned->tasks.empty()) return;
-    if (random_.Chance(0.05)) {  // Planning can take seconds.
-      disks_.Restart(AnyOwner(planned->tasks.front().shard), DiskKind::kOld, Duration());
-      for (int i = 0; i < 12; ++i) Tick();
+  void Order(supervisor::ShardOrder order) {
+    order.request_id = std::to_string(++orders_);
+    bool is_planned = false;
+    world_.Order(order, [&](const Result<supervisor::PlannedJob>& planned) {
+      is_planned = true;
+      if (!planned) Trace("refused:", planned.error().message);
+      if (!planned || !planned->plan.refusals.empty()) may_be_away_from_homes_ = true;
+      if (planned && planned->job) checker_.Consent(*planned->job, *planned->cluster);
+      for (const auto& job : model::JobsOf(cluster()).jobs) {
+        // Its start was committed, but the answer was lost.
+        if (!planned && job->request == order.request_id) checker_.Consent(job->id, cluster());
+      }
+    });
+    for (bool strikes = random_.Chance(0.05); !is_planned; Tick()) {
+      if (strikes && random_.Chance(0.5)) {
+        strikes = false;
+        disks_.Restart(AnyOwner(order.shard.value_or(AnyShard())), DiskKind::kOld, Duration());
+      }
     }
-    model::Command start = supervisor::StartCommandOf(order, *planned);
-    if (auto* job = std::get_if<model::StartJob>(&start); job != nullptr && has_large_shards_) {
-      for (model::ShardTask& task : job->tasks) task.bytes = std::uint64_t{16} << 20;
-    }
-    const model::Outcome started = world_.Commit(start);
-    if (started.ok()) checker_.Consent(model::JobId(started.value), *planned->cluster);
   }
 
   void ChangeFactor(std::uint32_t replicas) {
@@ -290,7 +296,6 @@ class JobScenario {
     } else if (choice == 2) {
       ChangeOneShard(shard, owner);
     } else if (choice == 3) {
-      world_.Commit(model::SetNodeDraining{owner, true});
       Order({OrderKind::kDrain, {owner}});
     } else if (choice == 4) {
       ChangeFactor(replicas_ - 1);
@@ -307,7 +312,7 @@ class JobScenario {
       Order({.kind = random_.Chance(0.8) ? OrderKind::kRepair : OrderKind::kCompare});
     } else {
       disks_.Restart(owner, random_.Chance(0.7) ? DiskKind::kNew : DiskKind::kOld, Duration());
-      if (disks_.refills) return;
+      if (world_.settings.shards.auto_refill) return;
       Settle();
       Order({.kind = random_.Chance(0.5) ? OrderKind::kHeal : OrderKind::kRepair});
     }
@@ -330,17 +335,18 @@ class JobScenario {
     Settle();
   }
 
-  void Remove(NodeId node) {
-    if (cluster().public_state().data_nodes->nodes.size() > 1 &&
-        world_.Commit(model::DeleteDataNode{node}).ok())
-      disks_.Kill(node);
+  bool Remove(NodeId node) {
+    const bool is_removed = cluster().public_state().data_nodes->nodes.size() > 1 &&
+                            world_.Commit(model::DeleteDataNode{node}).ok();
+    if (is_removed) disks_.Kill(node);
+    return is_removed;
   }
 
   void OnEntry(const model::Cluster& before, const model::Command& command) {
     if (const auto* disk = std::get_if<model::RecordDisk>(&command)) {
+      ++coverage_["recorded " + std::string(model::Name(disk->kind))];
       Trace("recorded node", disk->node.value(), model::Name(disk->kind));
-    } else if (std::holds_alternative<model::DeleteDataNode>(command) ||
-               std::holds_alternative<model::GiveUpShards>(command)) {
+    } else if (!std::holds_alternative<model::AdvanceTask>(command)) {
       Trace(model::Name(command));
     }
     for (const auto& job : model::JobsOf(cluster()).jobs) {
@@ -356,7 +362,6 @@ class JobScenario {
   void OnStep(const model::ShardJob& job, std::size_t position) {
     const model::ShardTask& task = *job.tasks.at(position);
     const std::string kind(task.kind == model::TaskKind::kRefill ? "refill" : Name(task.kind));
-    coverage_.insert({"job " + std::string(Name(job.kind)), "task " + kind});
     std::string owners;
     for (const NodeId owner : world_.Owners(task.shard)) {
       owners += std::to_string(owner.value()) +
@@ -401,7 +406,7 @@ class JobScenario {
                              : node == task.source      ? "source"
                              : node == task.destination ? "destination"
                                                         : "other";
-    coverage_.insert(kNames.at(fault) + (" " + role + " ") + std::string(Name(task.step)));
+    bool has_struck = true;
     Trace("STRIKE", kNames.at(fault), role, node.value());
     if (fault <= kOldDisk) {
       constexpr std::array kKinds{DiskKind::kSame, DiskKind::kLostLog, DiskKind::kNew,
@@ -409,18 +414,22 @@ class JobScenario {
       const std::uint64_t longest = random_.Chance(0.03)  ? 150'000
                                     : random_.Chance(0.5) ? 4000
                                                           : 300;
-      disks_.Restart(node, kKinds.at(fault), Milliseconds(100 + random_.Below(longest)));
+      has_struck = disks_.Restart(node, kKinds.at(fault),
+                                  Milliseconds(100 + random_.Below(longest))) == kKinds.at(fault);
     } else if (fault == kRemoval) {
-      Remove(node);
+      has_struck = Remove(node);
     } else if (fault == kCancel && random_.Chance(0.3)) {
-      world_.Commit(model::CancelTask{strike.job, strike.position});
+      has_struck = world_.Commit(model::CancelTask{strike.job, strike.position}).ok();
     } else if (fault == kCancel) {
-      world_.Commit(model::SetJobState{strike.job, model::JobState::kCancelling});
+      has_struck = world_.Commit(model::SetJobState{strike.job, model::JobState::kCancelling}).ok();
     } else if (fault == kNewLeader) {
       world_.ChangeLeader();
     } else {
       world_.JumpClock(std::chrono::hours(AnyOf(std::array{-240, -1, 1, 240})));
     }
+    if (!has_struck) return;
+    ++coverage_[std::string("fault ") + kNames.at(fault)];
+    aims_.insert(kNames.at(fault) + (" " + role + " ") + std::string(Name(task.step)));
   }
 
   const Aim aim_;
@@ -435,6 +444,7 @@ class JobScenario {
   const bool is_together_ = random_.Chance(0.65);
   std::uint32_t replicas_ = aim_.replicas;
   std::int64_t groups_ = 0;
+  std::uint64_t orders_ = 0;
   ShardId emptied_;  ///< All its points were dropped, and it gets no writes; or 0.
   /// A single shard was moved, or a plan, a heal or a drain has reported that it left a shard out.
   bool may_be_away_from_homes_ = false;
@@ -442,7 +452,8 @@ class JobScenario {
   std::uint64_t strikes_left_ = 0;
   double strike_chance_ = 0;
   std::vector<Strike> strikes_;
-  std::set<std::string> coverage_;
+  Coverage coverage_;
+  std::set<std::string> aims_;
 };
 
 }  // namespace

@@ -18,8 +18,8 @@ namespace almanac::testing::sim {
 
 struct ScenarioResult {
   Violations violations{};
-  /// What has happened, such as "job drain", "task move" and "old-disk source catch-up".
-  std::set<std::string> coverage{};
+  Coverage coverage{};
+  std::set<std::string> aims{};  ///< Where faults have struck, such as "old-disk source catch-up".
 };
 
 /// Writes each step and each fault to `trace`, unless that is null.

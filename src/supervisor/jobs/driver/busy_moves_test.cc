@@ -56,7 +56,7 @@ class BusyClient {
     newest.push_back(0);
     for (const NodeId owner : world_.Owners(shard)) {
       const auto& points = world_.node(owner).copies[shard].points;
-      if (!points.empty()) newest.back() = std::max(newest.back(), *points.rbegin());
+      if (!points.empty()) newest.back() = std::max(newest.back(), points.back());
     }
     if (std::ssize(newest) <= seconds(5) / kPause) return;
     for (const NodeId owner : world_.Owners(shard)) {
@@ -219,14 +219,13 @@ TEST(BusyMoves, AMarkedCopyTakesOverwritesFromASoundOwnerIfItsSourceStaysDown) {
         // The overwrite has missed either the new owner, or one for which handoff is queued.
         for (const NodeId node : {kA, is_sound ? kC : kB})
           world.node(node).copies[shard].values[1] = 7;
+        if (!is_sound) world.node(kB).queues[{kC, shard}].is_kept = true;
         world.Crash(kA, hours(1));
         world.ChangeLeader();
       });
       const JobId job = StartMove(world, shard);
-      RunUntilTaskIs(world, job, [&](const auto& task) {
-        if (!is_sound) world.node(kB).queues[{kC, shard}] = world.node(kC).queues[{kC, shard}] = {};
-        return task.step == TaskStep::kFinished;
-      });
+      RunUntilTaskIs(world, job,
+                     [&](const auto& task) { return task.step == TaskStep::kFinished; });
       EXPECT_EQ(TaskOf(world, job).result, TaskResult::kFilesKept);
       EXPECT_EQ(world.node(kB).copies[shard].ValueOf(1), 7U);
     });
@@ -244,7 +243,8 @@ TEST(BusyMoves, AnUploadIsCheckedAgainAfterItsRounds) {
     }
     // Only the source gets this delete.
     auto& copy = world.node(kA).copies[shard];
-    copy.deleted.insert(copy.points.extract(copy.points.begin()));
+    copy.deleted = copy.points.First(1);
+    copy.points -= copy.deleted;
     for (int i = 0; i < 300 && Holds(world, kB, shard); ++i) world.RunFor(seconds(1));
     EXPECT_FALSE(Holds(world, kB, shard));
     EXPECT_EQ(TaskOf(world, job).step, TaskStep::kCopy);

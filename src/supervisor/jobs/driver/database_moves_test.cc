@@ -38,11 +38,7 @@ class WholeDatabase {
       const ShardId shard = AddGroup();
       for (const NodeId home : homes) world.node(home).copies[shard].points = {kOldPoint};
     }
-    for (const NodeId node : {kA, kB, kC, kD}) {
-      world.node(node).metadata = std::make_shared<const model::Cluster>(
-          world.cluster().public_state(), world.cluster().private_state(),
-          world.cluster().shard_index());
-    }
+    for (auto& host : world.hosts) host.metadata = nullptr;
   }
 
   static constexpr std::uint64_t kOldPoint = std::uint64_t{1} << 40;
@@ -189,7 +185,7 @@ TEST(DatabaseMoves, CopyAgainAWaitingCopyThatMissedADelete) {
     world.node(kA).copies[first].points = {7};
     database.RunWhole(job);
     EXPECT_EQ(JobOf(world, job).state, JobState::kDone);
-    EXPECT_THAT(world.node(kC).copies[first].points, ElementsAre(7));
+    EXPECT_THAT(world.node(kC).copies[first].points.List(), ElementsAre(7));
   });
 }
 
@@ -204,7 +200,7 @@ TEST(DatabaseMoves, KeepACancelledWaitingCopyThatHasMoreThanTheOwners) {
     world.node(kA).copies[first].points = {7};
     world.Commit(model::SetJobState{job, JobState::kCancelling});
     database.RunWhole(job);
-    EXPECT_THAT(world.node(kA).copies[first].points, ElementsAre(7));
+    EXPECT_THAT(world.node(kA).copies[first].points.List(), ElementsAre(7));
     EXPECT_TRUE(Holds(world, kC, first));
     EXPECT_EQ(database.CopiesOn(kC), 1U);
   });
@@ -298,7 +294,7 @@ TEST(Refills, JoinFromTheNewestGroupAndOverlapTheirWaits) {
     for (std::size_t i = kGroups; i-- > 0;) {
       const ShardId shard = database.shards()[i];
       world.node(kA).copies[shard].points.insert({1, 2});
-      if (i % 3 != 0) world.node(kA).queues[{kB, shard}] = {1, 2};
+      if (i % 3 != 0) world.node(kA).Enqueue(kB, shard, {1, 2});
       world.Commit(model::ChangeShardOwners{.shard = shard, .remove = kB});
       start.tasks.push_back({shard, TaskKind::kRefill, kA, kB, kB});
     }
@@ -410,7 +406,7 @@ TEST(Refills, ACopyThatHasMissedADeleteWhileItWaitedHoldsUpNoOther) {
     refill.RunUntil(DelayedRefill::kDelay - seconds(1));
     EXPECT_EQ(refill.CountOwned(), DelayedRefill::kOldShards - 1);
     refill.ExpectSuccess();
-    EXPECT_THAT(world.node(kB).copies[shard].points, ElementsAre(7U));
+    EXPECT_THAT(world.node(kB).copies[shard].points.List(), ElementsAre(7U));
   });
 }
 
@@ -446,8 +442,8 @@ void CauseRandomFault(World& world, JobId job) {
   if (fault < 2) return world.ChangeLeader();
   if (fault < 5) {
     const NodeId node(1 + random.Below(4));
-    world.node(node).is_frozen = random.Chance(0.3);
-    return world.Crash(node, std::chrono::milliseconds(random.Below(4000)));
+    const bool is_frozen = random.Chance(0.3);
+    return world.Crash(node, std::chrono::milliseconds(random.Below(4000)), is_frozen);
   }
   if (fault == 5) {
     world.Commit(model::CancelTask{job, random.Below(6)});

@@ -19,7 +19,8 @@ ShardId AddEarlierShard(World& world, ShardId first, int weeks) {
   for (const NodeId owner : world.Owners(shard)) {
     if (owner != kA) world.Commit(model::RemoveShardOwner{shard, owner});
   }
-  world.node(kA).copies[shard].points = {1001, 1002, 1003};
+  const WallTime during_job{world.wall_now().unix_nanos + Duration(seconds(5)).count()};
+  world.node(kA).copies[shard] = {.points = {1001, 1002, 1003}, .modified = during_job};
   return shard;
 }
 
@@ -34,7 +35,7 @@ TEST(IndexJobs, AComparisonFindsAndARepairRestoresTheIndexOfAnOnlyReplica) {
     world.node(kB).copies[shard].unindexed = 4;
     const JobId compared = StartTask(world, {shard, TaskKind::kCompare});
     EXPECT_EQ(ResultOf(world, compared), TaskResult::kDiffers);
-    EXPECT_THAT(TaskOf(world, compared).detail, HasSubstr("4 series on 2"));
+    EXPECT_THAT(TaskOf(world, compared).detail, HasSubstr("4 series on data2:8088"));
     EXPECT_THAT(TaskOf(world, compared).detail, HasSubstr("`entropy repair 1`"));
     for (const TaskKind kind : {TaskKind::kRepair, TaskKind::kCompare}) {
       EXPECT_EQ(ResultOf(world, StartTask(world, {shard, kind})), TaskResult::kDone);

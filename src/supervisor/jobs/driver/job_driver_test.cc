@@ -27,6 +27,7 @@ TEST(JobDriver, MovesAShardAndDeletesTheSource) {
 TEST(JobDriver, CommitsNothingWhileIdle) {
   InWorld([](World& world) {
     world.AddShard({kA}, 10);
+    world.RunFor(seconds(15));  // The leader notes that the shard has points.
     const std::uint64_t before = world.commits;
     world.RunFor(seconds(130));
     EXPECT_EQ(world.commits, before);
@@ -121,7 +122,7 @@ TEST(JobDriver, KeepsTheSourceWhileAnyNodeIsDownAndSaysWhy) {
     AtStep(world, TaskStep::kRetire, [&] { world.Crash(kC, seconds(30)); });
     world.RunFor(seconds(25));
     EXPECT_TRUE(Holds(world, kA, shard));
-    EXPECT_THAT(world.driver().Activity(id)[0], HasSubstr("3 does not respond; start it"));
+    EXPECT_THAT(world.driver().Activity(id)[0], HasSubstr("data3:8088 does not respond; start it"));
     EXPECT_EQ(ResultOf(world, id), TaskResult::kDone);
   });
 }
@@ -272,9 +273,9 @@ TEST(JobDriver, ANewLeaderWaitsUntilTheOldOneHasSteppedDown) {
   InWorld([](World& world) {
     const JobId id = StartMove(world, world.AddShard({kA}, 10));
     world.Commit(model::AdvanceTask{id, 0, TaskStep::kQueued, TaskStep::kCopy});
-    world.step_down_time = 3 * World::kGrace;
+    world.settings.step_down_time = 3 * World::kGrace;
     world.ChangeLeader();
-    world.RunFor(world.step_down_time - std::chrono::milliseconds(100));
+    world.RunFor(world.settings.step_down_time - std::chrono::milliseconds(100));
     EXPECT_EQ(world.uploads, 0U);
     EXPECT_EQ(ResultOf(world, id), TaskResult::kDone);
   });

@@ -93,8 +93,8 @@ class ChaosRun {
       } else if (fault.victim == kJob) {
         world_.Commit(model::SetJobState{fault.step.job, model::JobState::kCancelling});
       } else if (node != NodeId()) {
-        world_.node(node).is_frozen = world_.random().Chance(0.3);
-        world_.Crash(node, std::chrono::milliseconds(world_.random().Below(4000)));
+        const bool is_frozen = world_.random().Chance(0.3);
+        world_.Crash(node, std::chrono::milliseconds(world_.random().Below(4000)), is_frozen);
       }
       return true;
     });

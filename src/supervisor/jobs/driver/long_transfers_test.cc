@@ -14,8 +14,7 @@ namespace {
 /// The source, A, lacks 30 of the 100 points that C has.
 ShardId ShardWithIncompleteSource(World& world) {
   const ShardId shard = world.AddShard({kA, kC}, 100);
-  auto& points = world.node(kA).copies[shard].points;
-  points.erase(points.begin(), std::next(points.begin(), 30));
+  world.node(kA).copies[shard].points = PointSet::Range(31, 100);
   world.large_gap = 10;
   return shard;
 }
@@ -96,8 +95,7 @@ TEST(LongTransfers, ARefillOutlastsAChangeOfLeaderAtAnyStep) {
 TEST(LongTransfers, ReplicasThatLackDifferentPartsNeedOneRefill) {
   InWorld([](World& world) {
     const ShardId shard = ShardWithIncompleteSource(world);
-    auto& points = world.node(kC).copies[shard].points;
-    points.erase(std::prev(points.end(), 30), points.end());
+    world.node(kC).copies[shard].points = PointSet::Range(1, 70);
     ExpectMovedWhole(world, StartMove(world, shard), shard);
     EXPECT_EQ(world.uploads, 2U);
   });

@@ -59,6 +59,7 @@ TEST(Probes, ShareTheirListingsAndKeepTheOrderOfTheTasks) {
         if (step.to == TaskStep::kAdmit) joined.push_back(step.task);
       };
       const JobId id = StartCopies(world, count);
+      CountListingsOfJobs(world);
       AwaitEndOfCopies(world, id);
       EXPECT_EQ(JobOf(world, id).state, JobState::kDone);
       EXPECT_EQ(world.MissingPoints(), 0U);
@@ -115,7 +116,7 @@ TEST(Probes, ThatWaitNeverClaimPointsThatHaveAppeared) {
         world.Commit(model::CancelTask{id, i});
       }
       AwaitEndOfCopies(world, id);
-      EXPECT_THAT(world.node(kB).copies[shard].points, ElementsAre(9999));
+      EXPECT_THAT(world.node(kB).copies[shard].points.List(), ElementsAre(9999));
       EXPECT_THAT(world.Owners(shard), ElementsAre(kA));
     });
   }

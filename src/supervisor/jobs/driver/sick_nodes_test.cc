@@ -26,8 +26,7 @@ TEST(SickNodes, ACancelEndsATaskWithinSecondsAtAnyStep) {
     for (const NodeId frozen : {kA, kB}) {
       InWorld([&](World& world) {
         const ShardId shard = world.AddShard({kA}, 10);
-        world.node(frozen).is_frozen = true;
-        AtStep(world, step, [&] { world.Crash(frozen, hours(1)); });
+        AtStep(world, step, [&] { world.Crash(frozen, hours(1), /*is_frozen=*/true); });
         const JobId id = StartMove(world, shard);
         world.RunFor(seconds(20));
         world.Commit(model::SetJobState{id, JobState::kCancelling});
@@ -66,7 +65,7 @@ TEST(SickNodes, EveryTaskEndsWhileANodeStaysDown) {
       AtStep(world, step, [&] { world.Crash(dead, seconds(100)); });
       const JobId id = StartMove(world, shard);
       EXPECT_EQ(ResultWithin(world, id, seconds(90)), result) << Name(step);
-      EXPECT_THAT(TaskOf(world, id).detail, HasSubstr(std::to_string(dead.value()) + " does not"));
+      EXPECT_THAT(TaskOf(world, id).detail, HasSubstr(world.node(dead).tcp() + " does not"));
       EXPECT_THAT(world.Owners(shard), ElementsAre(owner));
       EXPECT_GT(world.driver()
                     .measurements()
@@ -87,8 +86,7 @@ TEST(SickNodes, ADeadDestinationDelaysNoOtherMove) {
     for (int i = 0; i < 200; ++i) {
       job.tasks.push_back({world.AddShard({kA}, 3), TaskKind::kMove, kA, i < 190 ? kC : kB});
     }
-    world.node(kC).is_frozen = true;
-    world.Crash(kC, hours(1));
+    world.Crash(kC, hours(1), /*is_frozen=*/true);
     const JobId id(world.Commit(job).value);
     world.RunFor(seconds(40));
     for (std::size_t i = 190; i < 200; ++i) {
@@ -108,7 +106,7 @@ TEST(SickNodes, AFullSourceIsReplacedFromAnotherOwnerOrRefused) {
       world.RunFor(seconds(2));
       const JobId id = StartMove(world, shard);
       EXPECT_EQ(ResultOf(world, id), has_replica ? TaskResult::kFilesKept : TaskResult::kRefused);
-      EXPECT_THAT(TaskOf(world, id).detail, HasSubstr("1 cannot flush"));
+      EXPECT_THAT(TaskOf(world, id).detail, HasSubstr("data1:8088 cannot flush"));
       EXPECT_TRUE(Holds(world, kA, shard));
       if (has_replica) {
         EXPECT_THAT(world.Owners(shard), ElementsAre(kB, kC));
@@ -124,7 +122,7 @@ TEST(SickNodes, TheSourceStaysWhileAnOwnerCannotFlush) {
     AtStep(world, TaskStep::kRetire, [&] { world.node(kB).copies[shard].is_unflushed = true; });
     const JobId id = StartMove(world, shard);
     EXPECT_EQ(ResultWithin(world, id, seconds(100)), TaskResult::kFilesKept);
-    EXPECT_THAT(TaskOf(world, id).detail, HasSubstr("2 cannot flush"));
+    EXPECT_THAT(TaskOf(world, id).detail, HasSubstr("data2:8088 cannot flush"));
     EXPECT_TRUE(Holds(world, kA, shard));
   });
 }
@@ -173,10 +171,10 @@ TEST(SickNodes, ARepairReadsAFullNodeButDoesNotWriteToIt) {
   });
 }
 
-// A simulated point takes 32 bytes.
+// A simulated point takes 32 bytes, and the marker 96.
 TEST(SickNodes, ACopyStopsAtTheConfiguredPartOfTheCapacity) {
   for (const auto& [held, result] :
-       {std::pair(84U, TaskResult::kDone), std::pair(85U, TaskResult::kRefused)}) {
+       {std::pair(81U, TaskResult::kDone), std::pair(82U, TaskResult::kRefused)}) {
     InWorld([held = held, result = result](World& world) {
       world.AddShard({kB}, held);
       world.Commit(model::SetNodeLabels{kB, {{"capacity", "3200"}}, {}});
@@ -188,7 +186,7 @@ TEST(SickNodes, ACopyStopsAtTheConfiguredPartOfTheCapacity) {
 
 TEST(SickNodes, ADeclaredCapacityMustHoldTheShardTwice) {
   for (const auto& [capacity, result] :
-       {std::pair("959B", TaskResult::kRefused), std::pair("960", TaskResult::kDone),
+       {std::pair("1055B", TaskResult::kRefused), std::pair("1056", TaskResult::kDone),
         std::pair("tiny", TaskResult::kDone)}) {
     InWorld([capacity = capacity, result = result](World& world) {
       world.AddShard({kB}, 10);
@@ -289,7 +287,9 @@ TEST(ManyShards, ShareTheirGracesAndListings) {
       job.tasks.push_back({world.AddShard({kA}, 1), TaskKind::kMove, kA, kB});
     world.upload_time_max = std::chrono::milliseconds(20);
     // Two graces, and less than a second of work for each shard.
-    EXPECT_EQ(ResultWithin(world, JobId(world.Commit(job).value), seconds(400)), TaskResult::kDone);
+    const JobId id(world.Commit(job).value);
+    CountListingsOfJobs(world);
+    EXPECT_EQ(ResultWithin(world, id, seconds(400)), TaskResult::kDone);
     EXPECT_TRUE(world.node(kA).copies.empty());
     EXPECT_EQ(world.most_copies_into_one_node, 1U);
     EXPECT_LT(world.listings, job.tasks.size());
@@ -306,8 +306,7 @@ TEST(SickNodes, TheirTimeoutsDoNotAddUpInABarrier) {
         if (step.to != TaskStep::kAdmit) return;
         began = world.now();
         for (unsigned id = 3; id < 3 + frozen; ++id) {
-          world.node(NodeId(id)).is_up = false;
-          world.node(NodeId(id)).is_frozen = true;
+          world.Crash(NodeId(id), hours(1), /*is_frozen=*/true);
         }
       };
       StartMove(world, world.AddShard({kA}, 10));

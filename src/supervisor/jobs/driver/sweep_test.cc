@@ -45,7 +45,7 @@ TEST(Sweep, NoJobMergesAStrayCopyUnlessItWasAskedTo) {
       EXPECT_EQ(HasDeletedPoint(world, kA, shard), job == JobKind::kRepair) << Name(job);
       EXPECT_EQ(Holds(world, kB, shard), result != TaskResult::kDone) << Name(job);
       if (result != TaskResult::kDone) {
-        EXPECT_THAT(TaskOf(world, id).detail, HasSubstr("`strays merge 2 1`"));
+        EXPECT_THAT(TaskOf(world, id).detail, HasSubstr("`strays merge data2:8088 1`"));
       }
     });
   }
@@ -54,7 +54,7 @@ TEST(Sweep, NoJobMergesAStrayCopyUnlessItWasAskedTo) {
 TEST(Sweep, AMoveReplacesAStrayCopyThatHasNothingOfItsOwn) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA}, 10);
-    world.node(kB).copies[shard].points = {*world.node(kA).copies[shard].points.begin()};
+    world.node(kB).copies[shard].points = {1};
     EXPECT_EQ(ResultOf(world, StartMove(world, shard)), TaskResult::kDone);
     EXPECT_EQ(world.MissingPoints(), 0U);
   });
@@ -95,7 +95,7 @@ TEST(Sweep, KeepsAnEarlierCopyThatOpensAfterAJobHasBegunToReplaceIt) {
         });
         EXPECT_EQ(ResultOf(world, id), TaskResult::kCancelled);
         world.RunFor(seconds(200));
-        EXPECT_THAT(world.node(kB).copies[shard].points, ElementsAre(1000)) << is_down;
+        EXPECT_THAT(world.node(kB).copies[shard].points.List(), ElementsAre(1000)) << is_down;
         EXPECT_EQ(world.node(kA).copies[shard].points.size(), 10U);
       });
     }
@@ -105,7 +105,7 @@ TEST(Sweep, KeepsAnEarlierCopyThatOpensAfterAJobHasBegunToReplaceIt) {
 TEST(Sweep, NoJobRecordsACopyThatFailedToOpenAsItsOwn) {
   InWorld([](World& world) {
     const ShardId shard = world.AddShard({kA}, 10);
-    world.node(kB).unopened.insert(shard);
+    world.node(kB).copies[shard].opened = testing::sim::Opening::kFails;
     AtStep(world, TaskStep::kCopy, [] { ADD_FAILURE() << "the job has recorded the copy"; });
     EXPECT_EQ(ResultOf(world, StartMove(world, shard)), TaskResult::kRefused);
     EXPECT_TRUE(model::CopyRecordsOf(world.cluster()).by_copy.empty());
@@ -196,7 +196,8 @@ TEST(Sweep, ACopyWithMoreThanItsSourceIsKeptUnlessTombstonesExplainIt) {
       testing::sim::SimCopy& source = world.node(kA).copies[shard];
       source.points.insert(kDeletedPoint);
       world.on_uploaded = [&] {
-        if (source.points.erase(kDeletedPoint) > 0 && is_deleted) source.deleted = {kDeletedPoint};
+        if (source.points.contains(kDeletedPoint) && is_deleted) source.deleted = {kDeletedPoint};
+        source.points.erase(kDeletedPoint);
       };
       EXPECT_EQ(ResultOf(world, StartMove(world, shard)),
                 is_deleted ? TaskResult::kDone : TaskResult::kRefused);
@@ -213,7 +214,7 @@ TEST(Sweep, MergesLateHandoffThatReachesADeletedCopy) {
     const ShardId shard = world.AddShard({kA}, 10);
     EXPECT_EQ(ResultOf(world, StartMove(world, shard)), TaskResult::kDone);
     world.RunFor(seconds(130));
-    world.node(kC).queues[{kA, shard}] = {777};
+    world.node(kC).Enqueue(kA, shard, {777});
     world.RunFor(seconds(130));
     EXPECT_TRUE(world.node(kB).copies[shard].points.contains(777));
     EXPECT_FALSE(Holds(world, kA, shard));

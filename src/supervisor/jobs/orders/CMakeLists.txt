@@ -6,4 +6,4 @@ almanac_library(supervisor_orders
   DEPS almanac_supervisor_disks almanac_supervisor_placement almanac_supervisor_jobs almanac_supervisor_verify)
 
 almanac_test(shard_moves_test PROGRAM shard_tests PRESETS release asan tsan
-  SOURCES shard_moves_test.cc DEPS almanac_supervisor_orders almanac_testing)
+  SOURCES shard_moves_test.cc DEPS almanac_sim_shards)

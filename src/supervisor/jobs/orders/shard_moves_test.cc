@@ -28,7 +28,7 @@ constexpr const char* kA = "a:8088";
 constexpr const char* kB = "b:8088";
 constexpr ShardId kShard{1};
 
-using Points = PlayedDataNodes::Points;
+using Points = testing::sim::PointSet;
 
 class ShardMovesTest : public ::testing::Test {
  protected:
@@ -53,7 +53,7 @@ class ShardMovesTest : public ::testing::Test {
     Run(model::CreateDatabase{"db", policy});
     Run(model::CreateShardGroup{"db", "rp", 0});
     Run(model::CreateDataNode{"b:8086", kB});
-    nodes.disks[kA][kShard] = {1, 2};
+    nodes.Points(kA, kShard) = {1, 2};
   }
 
   void Run(const model::Command& command) {
@@ -73,7 +73,7 @@ class ShardMovesTest : public ::testing::Test {
   }
   void ShareWithB(Points points) {
     Run(model::CopyShardOwner{kShard, IdOf(kB)});
-    nodes.disks[kB][kShard] = std::move(points);
+    nodes.Points(kB, kShard) = std::move(points);
   }
   template <typename T>
   static void ExpectError(const Result<T>& result, ErrorCode code, const std::string& text) {
@@ -86,7 +86,7 @@ class ShardMovesTest : public ::testing::Test {
     ExpectError(moves.Evacuate(NodeAt(kA), {}), ErrorCode::kPrecondition, text);
     EXPECT_NE(moves.PreviewRemove(kA, kShard, Force::kNo)->refusal.find(text), std::string::npos);
     EXPECT_NE(moves.PreviewEvacuation(kA, Force::kNo)->refusal.find(text), std::string::npos);
-    EXPECT_EQ(nodes.disks[kA][kShard], (Points{1, 2}));
+    EXPECT_EQ(nodes.Points(kA, kShard), (Points{1, 2}));
     EXPECT_TRUE(Owns(kA));
   }
 
@@ -113,16 +113,16 @@ TEST_F(PendingUpgradeTest, RemovalsAreRefused) {
 }
 
 TEST_F(PendingUpgradeTest, ACopyThatWasCutOffIsCompleted) {
-  nodes.is_copy_cut = true;
+  nodes.on_uploaded = [&] { nodes.Points(kB, kShard).clear(); };
   EXPECT_TRUE(moves.Copy(kA, kB, kShard, {}));
-  EXPECT_EQ(nodes.disks[kB][kShard], (Points{1, 2}));
+  EXPECT_EQ(nodes.Points(kB, kShard), (Points{1, 2}));
   EXPECT_TRUE(Owns(kB));
 }
 
 TEST_F(PendingUpgradeTest, ACopyOntoAReplicaKeepsItsPoints) {
   ShareWithB({3});
   EXPECT_TRUE(moves.Copy(kA, kB, kShard, {}));
-  EXPECT_EQ(nodes.disks[kB][kShard], (Points{1, 2, 3}));
+  EXPECT_EQ(nodes.Points(kB, kShard), (Points{1, 2, 3}));
 }
 
 TEST_F(PendingUpgradeTest, ADestinationThatWasRemovedMeanwhileBecomesNoOwner) {
@@ -135,7 +135,7 @@ TEST_F(PendingUpgradeTest, ADestinationThatWasRemovedMeanwhileBecomesNoOwner) {
 }
 
 TEST_F(PendingUpgradeTest, AStrayCopyWithPointsOfItsOwnBecomesNoReplica) {
-  nodes.disks[kB][kShard] = {2, 3};
+  nodes.Points(kB, kShard) = {2, 3};
   ExpectError(moves.Copy(kA, kB, kShard, {}), ErrorCode::kRejected, "has a stray copy");
   EXPECT_FALSE(Owns(kB));
   EXPECT_THAT(moves.WarnOfStrays(IdOf(kB), kB), ::testing::HasSubstr("a stray copy of shard 1"));
@@ -148,24 +148,24 @@ TEST_F(ShardMovesTest, ADrainingNodeGetsNoCopy) {
 }
 
 TEST_F(ShardMovesTest, ANodeWithAStrayCopyKeepsItsFiles) {
-  nodes.disks[kB][kShard] = {3};
+  nodes.Points(kB, kShard) = {3};
   const auto evacuation = moves.Evacuate(NodeAt(kB), {});
   ASSERT_TRUE(evacuation) << evacuation.error().message;
   EXPECT_THAT(moves.CheckDeparted(NodeAt(kB), *evacuation).value_or(""),
               ::testing::HasSubstr("stray copy of shard 1"));
-  EXPECT_EQ(nodes.disks[kA][kShard], (Points{1, 2}));
+  EXPECT_EQ(nodes.Points(kA, kShard), (Points{1, 2}));
 }
 
 TEST_F(ShardMovesTest, ASourceWithoutTheShardHasNothingToGive) {
-  nodes.disks[kA].clear();
+  nodes.HostAt(kA).copies.clear();
   ExpectError(moves.Copy(kA, kB, kShard, {}), ErrorCode::kRejected, "does not list it");
   EXPECT_THAT(moves.PreviewCopy(kA, kB, kShard)->refusal, ::testing::HasSubstr("does not list it"));
   EXPECT_FALSE(Owns(kB));
 }
 
 TEST_F(ShardMovesTest, ADryRunAcceptsADestinationThatHasTheOnlyCopy) {
-  nodes.disks[kA].clear();
-  nodes.disks[kB][kShard] = {1, 2};
+  nodes.HostAt(kA).copies.clear();
+  nodes.Points(kB, kShard) = {1, 2};
   EXPECT_EQ(moves.PreviewCopy(kA, kB, kShard)->refusal, "");
   EXPECT_FALSE(Owns(kB));
   EXPECT_TRUE(moves.Copy(kA, kB, kShard, {}));
@@ -175,7 +175,7 @@ TEST_F(ShardMovesTest, ADryRunAcceptsADestinationThatHasTheOnlyCopy) {
 TEST_F(ShardMovesTest, TheLastCopyStays) {
   ExpectBothRemovalsRefused("copy of shard 1");
   ShareWithB({1, 2});
-  nodes.dead = {kB};
+  nodes.HostAt(kB).EndNode();
   ExpectBothRemovalsRefused("copy of shard 1");
 }
 
@@ -196,7 +196,7 @@ TEST_F(ShardMovesTest, ADeadNodeStaysWhileTheOtherOwnerRunsOnANewDisk) {
   ShareWithB({3});
   Run(model::NoteShards{{{.shard = kShard, .bytes = 1000}}});
   Run(model::RecordDisk{IdOf(kB), 0, 1, model::DiskKind::kNew});
-  nodes.dead = {kA};
+  nodes.HostAt(kA).EndNode();
   const auto refused = moves.Evacuate(NodeAt(kA), {});
   ExpectError(refused, ErrorCode::kPrecondition,
               "may hold the only copy of shard 1: b:8088 runs on");
@@ -217,7 +217,7 @@ TEST_F(ShardMovesTest, ASecondNodeAtTheSameAddressIsNoOtherCopy) {
 TEST_F(ShardMovesTest, NoCopyIsDeletedWhileAnyNodeIsDown) {
   ShareWithB({1, 2});
   Run(model::CreateDataNode{"c:8086", "c:8088"});
-  nodes.dead = {"c:8088"};
+  nodes.HostAt("c:8088").EndNode();
   ExpectBothRemovalsRefused("c:8088 is down");
 }
 
@@ -243,18 +243,17 @@ TEST_F(ShardMovesTest, ACancelledJobIsNoSuccess) {
 
 TEST_F(ShardMovesTest, ANodeStaysWhileHandoffIsQueuedOnItOrForIt) {
   ShareWithB({1, 2});
-  nodes.queues = {
-      {"a:8086", {datanode::HandoffQueues::State::kListed, {{{IdOf(kB), kShard}, {}}}, ""}}};
+  nodes.HostAt(kA).Enqueue(IdOf(kB), kShard, {3});
   ExpectError(moves.Evacuate(NodeAt(kA), {}), ErrorCode::kPrecondition, "a:8088 has a hinted");
   ExpectError(moves.Evacuate(NodeAt(kB), {}), ErrorCode::kPrecondition, "a:8088 has a hinted");
 }
 
 TEST_F(ShardMovesTest, ADeadNodeGoesOnlyIfAnotherOwnerHasPoints) {
   ShareWithB({});
-  nodes.dead = {kA};
+  nodes.HostAt(kA).EndNode();
   ExpectError(moves.Evacuate(NodeAt(kA), {}), ErrorCode::kPrecondition,
               "may hold the only copy of shard 1");
-  nodes.disks[kB][kShard] = {1};
+  nodes.Points(kB, kShard) = {1};
   const auto evacuation = moves.Evacuate(NodeAt(kA), {});
   ASSERT_TRUE(evacuation);
   EXPECT_FALSE(moves.CheckDeparted(NodeAt(kA), *evacuation)) << "so it is not wiped";
@@ -278,8 +277,8 @@ TEST_F(ShardMovesTest, AFormerLeaderCopiesAndRemovesNothing) {
   EXPECT_FALSE(store::ExecuteAndWait(store, clock, model::CreateDatabase{"x", std::nullopt}));
   EXPECT_FALSE(moves.Copy(kA, kB, kShard, {}));
   EXPECT_FALSE(moves.Remove(kA, kShard, Force::kYes, {}));
-  EXPECT_TRUE(nodes.disks[kB].empty());
-  EXPECT_FALSE(nodes.disks[kA].empty());
+  EXPECT_TRUE(nodes.HostAt(kB).copies.empty());
+  EXPECT_FALSE(nodes.HostAt(kA).copies.empty());
 }
 
 TEST_F(ShardMovesTest, ANodeWhoseListingBlocksIsBusy) {
@@ -300,6 +299,7 @@ TEST_F(ShardMovesTest, ANodeWhoseListingBlocksIsBusy) {
 TEST_F(ShardMovesTest, MoreDataNodesThanThePoolTakesAreAskedAllTheSame) {
   for (int i = 0; i < 30; ++i) {
     const std::string host = "n" + std::to_string(i);
+    nodes.Start(host);
     Run(model::CreateDataNode{host + ":8086", host + ":8088"});
   }
   WorkerPool pool{"test", 1, 4};

@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_test(absences_test OPTIMIZED TIER slow SOURCES absences_test.cc LABELS sim
-  DEPS almanac_gateway almanac_http_json almanac_supervisor almanac_sim_http almanac_testing)
+  DEPS almanac_sim_shards)
 if(ALMANAC_TESTS AND NOT ALMANAC_SANITIZE)
   almanac_test_row(absence_seeds_test TIER all LABELS sim TIMEOUT 3600 ENVIRONMENT ALMANAC_SEEDS=10000
                    COMMAND absences_test --gtest_filter=*AtRandom)

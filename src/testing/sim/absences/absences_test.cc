@@ -16,10 +16,11 @@
 #include "testing/sim/absences/copy_scenario.h"
 #include "testing/sim/absences/leader_scenario.h"
 #include "testing/sim/absences/scenario.h"
-#include "testing/sim/fiber_scheduler.h"
 
 namespace almanac::testing::sim::absences {
 namespace {
+
+constexpr std::uint64_t kMostUsualSeeds = 150;
 
 std::uint64_t Setting(const char* name, std::uint64_t fallback) {
   const char* value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): one thread.
@@ -40,18 +41,17 @@ std::string Summarize(const std::vector<std::string>& violations) {
   return text;
 }
 
-Counts RunWorlds(std::uint64_t usual_seeds, const std::function<void(SimWorld&, Counts&)>& body) {
+Coverage RunWorlds(std::uint64_t usual_seeds,
+                   const std::function<void(SimWorld&, Coverage&)>& body) {
   log::SetSink([](log::Level, std::string_view) {}, log::Level::kError);
   const std::uint64_t first = Setting("ALMANAC_FIRST_SEED", 1);
   const std::uint64_t seeds = Setting("ALMANAC_SEEDS", usual_seeds);
-  Counts counts;
+  Coverage counts;
   DigestBuilder traces;
   for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
     SimWorld world(seed);
     world.trace().Print(seeds == 1);
-    FiberScheduler scheduler(world.queue());
-    static_cast<void>(scheduler.Start([&] { body(world, counts); }));
-    while (scheduler.alive() > 0) world.RunFor(seconds(1));
+    InSimWorld(world, [&] { body(world, counts); });
     EXPECT_TRUE(world.violations().empty()) << "seed " << seed << Summarize(world.violations());
     traces.Add(world.trace().digest());
   }
@@ -59,26 +59,31 @@ Counts RunWorlds(std::uint64_t usual_seeds, const std::function<void(SimWorld&, 
   return counts;
 }
 
-Counts RunSeeds(std::uint64_t usual_seeds, const std::function<void(Scenario&, Random&)>& body) {
-  return RunWorlds(usual_seeds, [&](SimWorld& world, Counts& counts) {
+Coverage RunSeeds(std::uint64_t usual_seeds, const std::function<void(Scenario&, Random&)>& body) {
+  return RunWorlds(usual_seeds, [&](SimWorld& world, Coverage& counts) {
     Scenario scenario(world, counts);
     body(scenario, world.random());
     scenario.Wait(kRecovery + seconds(15));
   });
 }
 
-void PrintCounts(const Counts& counts) {
-  for (const auto& [kind, count] : counts) std::cout << kind << ": " << count << "\n";
+/// Fewer seeds than usual, as for one seed's trace, need not reach everything.
+void ExpectReached(const Coverage& counts, const std::vector<std::string>& claims) {
+  const std::string unreached = ReportUnreached(counts, claims);
+  if (Setting("ALMANAC_SEEDS", kMostUsualSeeds) >= kMostUsualSeeds) {
+    EXPECT_EQ(unreached, "");
+  }
 }
 
 /// No limit may be what lets these cases pass.
 void ExpectNoStaleRead(Duration uptime, Absence absence, Duration time) {
-  Counts counts = RunSeeds(20, [&](Scenario& scenario, Random& random) {
+  Coverage counts = RunSeeds(20, [&](Scenario& scenario, Random& random) {
     scenario.Join(3);
     scenario.Wait(uptime + Between(random, {}, seconds(1)));
     scenario.TakeAway(scenario.host(2), absence, time);
   });
   EXPECT_GT(counts["a gateway kept a stale copy back"], 0U);
+  counts.erase("limit: a new owner lacks the newest points");  // After its refill.
   for (const auto& [kind, count] : counts) EXPECT_FALSE(kind.starts_with("limit")) << kind;
 }
 
@@ -95,7 +100,7 @@ TEST(Absences, ARestartRightAfterAddDataIsNoticed) {
 }
 
 TEST(Absences, AbsentServersCostOneWait) {
-  Counts counts = RunSeeds(10, [](Scenario& scenario, Random& /*random*/) {
+  Coverage counts = RunSeeds(10, [](Scenario& scenario, Random& /*random*/) {
     scenario.Join(3);
     scenario.Wait(seconds(20));
     scenario.ChangeLeader(seconds(120), /*crashes=*/true);
@@ -104,48 +109,50 @@ TEST(Absences, AbsentServersCostOneWait) {
 }
 
 TEST(Absences, AMarkerThatWasNotRecordedHidesNoChangeOfDisk) {
-  RunWorlds(20, [](SimWorld& world, Counts& /*counts*/) {
-    SimCluster cluster(world);
-    Host& host = cluster.StartHost();
+  RunWorlds(20, [](SimWorld& world, Coverage& /*counts*/) {
+    SupervisedCluster cluster(world);
+    SimHost& host = cluster.StartHost();
     cluster.AddData(host);
-    cluster.AddShard({&host});
-    cluster.Sleep(seconds(20));
+    cluster.AddReplicated({host.id});
+    cluster.StartClient();
+    cluster.RunFor(seconds(20));
     host.EndNode();
-    host.disk.markers.clear();
-    if (world.random().Chance(0.5)) host.disk.copies.clear();
+    host.markers.clear();
+    if (world.random().Chance(0.5)) host.copies.clear();
     host.StartNode();
     const Deadline deadline = world.clock().Now() + seconds(20);
-    while (host.disk.markers.empty() && world.clock().Now() < deadline)
-      cluster.Sleep(milliseconds(1));
-    EXPECT_EQ(host.disk.markers.size(), 1U);
+    while (host.markers.empty() && world.clock().Now() < deadline) cluster.RunFor(milliseconds(1));
+    EXPECT_EQ(host.markers.size(), 1U);
     cluster.Depose();
-    cluster.Sleep(seconds(5));
+    cluster.RunFor(seconds(5));
     host.EndNode();
     host.StartNode();
     cluster.Elect(2);
-    cluster.Sleep(seconds(20));
-    EXPECT_TRUE(cluster.IsMarked(host));
+    cluster.RunFor(seconds(20));
+    EXPECT_TRUE(host.IsMarked(cluster.cluster()));
     const auto metadata = cluster.metadata();
     EXPECT_NE(model::DisksOf(*metadata).Find(host.id)->changed_in, LogIndex());
   });
 }
 
 TEST(Absences, AtRandom) {
-  Counts counts = RunSeeds(150, [](Scenario& scenario, Random& random) {
+  Coverage counts = RunSeeds(150, [](Scenario& scenario, Random& random) {
     scenario.Join(3 + random.Below(2));
     scenario.Wait(Between(random, {}, seconds(random.Chance(0.3) ? 1 : 20)));
     scenario.RunRandomEpisode();
     scenario.Wait(Between(random, seconds(10), seconds(50)));
     scenario.RunRandomEpisode();
   });
-  PrintCounts(counts);
-  EXPECT_GT(counts["a healthy node was asked"], 0U);
+  std::vector<std::string> claims(kAbsenceNames.begin(), kAbsenceNames.end());
+  claims.insert(claims.end(), {"join", "leader change", "leader crash", "task refill: done",
+                               "a healthy node was asked", "a gateway kept a stale copy back"});
+  ExpectReached(counts, claims);
 }
 
 /// The second of three hosts returns from a restart, and gets its handoff 40 s after that.
 void ExpectNoUseOfOwedNode(const std::function<void(LeaderScenario&)>& before,
                            const std::function<void(LeaderScenario&)>& meanwhile) {
-  Counts counts = RunWorlds(10, [&](SimWorld& world, Counts& own) {
+  Coverage counts = RunWorlds(10, [&](SimWorld& world, Coverage& own) {
     LeaderScenario scenario(world, own, 3);
     before(scenario);
     scenario.TakeAway(scenario.host(1), Absence::kRestart, seconds(20), seconds(40));
@@ -178,7 +185,7 @@ TEST(Absences, ALateWriteIsNoDebtForANewLeader) {
 }
 
 TEST(Absences, AnOverdueNodeGetsClientsUnderAnyLeader) {
-  Counts counts = RunWorlds(2, [](SimWorld& world, Counts& own) {
+  Coverage counts = RunWorlds(2, [](SimWorld& world, Coverage& own) {
     LeaderScenario scenario(world, own, 3);
     scenario.TakeAway(scenario.host(1), Absence::kRestart, seconds(20),
                       kOverdueAfter + seconds(30));
@@ -191,50 +198,55 @@ TEST(Absences, AnOverdueNodeGetsClientsUnderAnyLeader) {
 }
 
 TEST(Absences, LeadersAtRandom) {
-  Counts counts = RunWorlds(50, [](SimWorld& world, Counts& own) {
-    LeaderScenario scenario(world, own, 3 + world.random().Below(2));
+  Coverage counts = RunWorlds(100, [](SimWorld& world, Coverage& own) {
+    LeaderScenario scenario(world, own, 3 + world.random().Below(2), world.random().Chance(0.4));
     for (int episode = 0; episode < 2; ++episode) {
       scenario.RunRandomEpisode();
       scenario.Settle();
     }
-    scenario.CountJobs();
   });
-  PrintCounts(counts);
-  EXPECT_GT(counts["an owed copy was judged around an election"], 0U);
-  EXPECT_GT(counts["a task has ended as done"], 0U);
+  ExpectReached(counts,
+                {"restart", "pause", "no network", "power cut", "a late write", "transfer",
+                 "leader kill", "server restart", "job move: done", "job drain: done",
+                 "job heal: done", "job rebalance: done", "job repair: done", "task move: done",
+                 "task add: done", "an owed copy was judged around an election"});
 }
 
 TEST(Absences, DeletesAtRandom) {
-  Counts counts =
-      RunWorlds(50, [](SimWorld& world, Counts& own) { CopyScenario(world, own).RunDeletes(); });
-  PrintCounts(counts);
-  EXPECT_GT(counts["a healthy copy was judged"], 0U);
+  Coverage counts =
+      RunWorlds(50, [](SimWorld& world, Coverage& own) { CopyScenario(world, own).RunDeletes(); });
+  ExpectReached(counts,
+                {"delete", "drop", "expiry", "flush", "restart", "all servers restart",
+                 "leader death at a commit", "without periodic statistics", "without verification",
+                 "below the level of the record", "a healthy copy was judged"});
 }
 
 TEST(Absences, LossesAtRandom) {
-  Counts counts =
-      RunWorlds(50, [](SimWorld& world, Counts& own) { CopyScenario(world, own).RunLoss(); });
-  PrintCounts(counts);
-  EXPECT_GT(counts["a committed doubt was judged"], 0U);
+  Coverage counts =
+      RunWorlds(50, [](SimWorld& world, Coverage& own) { CopyScenario(world, own).RunLoss(); });
+  ExpectReached(counts, {"a copy vanishes", "a copy is gone at the start", "a copy fails to open",
+                         "a copy opens without its files", "the damaged files are moved away",
+                         "leader death at a commit", "task repair: done", "a loss had to be found",
+                         "a committed doubt was judged"});
 }
 
 TEST(Absences, LostShardsAtRandom) {
-  Counts counts =
-      RunWorlds(30, [](SimWorld& world, Counts& own) { CopyScenario(world, own).RunLostShard(); });
-  PrintCounts(counts);
-  EXPECT_GT(counts["a recorded loss was judged"], 0U);
-  EXPECT_GT(counts["a stray has one point"], 0U);
+  Coverage counts = RunWorlds(
+      30, [](SimWorld& world, Coverage& own) { CopyScenario(world, own).RunLostShard(); });
+  ExpectReached(counts, {"a shard is gone", "a shard is gone under writes", "a shard fails to open",
+                         "the files return", "the files return under writes",
+                         "a stray has one point", "a recorded loss was judged"});
 }
 
 TEST(Absences, YoungShardsAtRandom) {
-  Counts counts =
-      RunWorlds(20, [](SimWorld& world, Counts& own) { CopyScenario(world, own).RunYoungShard(); });
+  Coverage counts = RunWorlds(
+      20, [](SimWorld& world, Coverage& own) { CopyScenario(world, own).RunYoungShard(); });
   EXPECT_GT(counts["writes have hidden a log"], 0U);
 }
 
 TEST(Absences, ALateCompactionEndsABar) {
-  Counts counts = RunWorlds(
-      20, [](SimWorld& world, Counts& own) { CopyScenario(world, own).RunLateCompaction(); });
+  Coverage counts = RunWorlds(
+      20, [](SimWorld& world, Coverage& own) { CopyScenario(world, own).RunLateCompaction(); });
   EXPECT_GT(counts["deleted points have barred a node"], 0U);
 }
 

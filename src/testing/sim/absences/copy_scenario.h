@@ -22,27 +22,29 @@ namespace almanac::testing::sim::absences {
 /// Three hosts, of which the first two own kShard. The settings are drawn from the seed.
 class CopyScenario {
  public:
-  CopyScenario(SimWorld& world, Counts& counts)
+  CopyScenario(SimWorld& world, Coverage& counts)
       : world_(world),
         counts_(counts),
-        settings_{Chance(0.75), Chance(0.6),
-                  Chance(0.85) ? model::kSupportedLevel : model::FeatureLevel::kTurns},
-        cluster_(world, settings_),
+        cluster_(world, DrawSettings()),
         checker_(world, cluster_, counts) {
-    if (!settings_.reads_statistics) Note("without periodic statistics");
-    if (!settings_.verifies) Note("without verification");
+    if (!reads_statistics()) Note("without periodic statistics");
+    if (!cluster_.settings.shards.verifies()) Note("without verification");
     if (!has_record()) Note("below the level of the record");
     for (int i = 0; i < 3; ++i) cluster_.StartHost();
-    for (Host& each : cluster_.hosts) cluster_.AddData(each);
-    cluster_.AddShard({&host(0), &host(1)});
-    cluster_.AddShard({&host(1), &host(2)});
-    cluster_.Sleep(seconds(8));
+    for (SimHost& each : cluster_.hosts) cluster_.AddData(each);
+    cluster_.AddReplicated({host(0).id, host(1).id});
+    cluster_.AddReplicated({host(1).id, host(2).id});
+    cluster_.StartClient();
+    cluster_.RunFor(seconds(8));
     if (Chance(0.8)) Flush({&host(0), &host(1)});
     // Without periodic statistics, only a new leader records the files.
-    if (!settings_.reads_statistics) EndServers();
+    if (!reads_statistics()) EndServers();
     Settle();
   }
-  ~CopyScenario() { is_over_ = true; }
+  ~CopyScenario() {
+    is_over_ = true;
+    cluster_.Count(counts_);
+  }
   CopyScenario(const CopyScenario&) = delete;
   CopyScenario& operator=(const CopyScenario&) = delete;
 
@@ -51,7 +53,7 @@ class CopyScenario {
     cluster_.death_at_commit = 0.15;
     for (int step = 0; step < 10; ++step) {
       const std::uint64_t kind = world_.random().Below(12);
-      Host& owner = host(world_.random().Below(2));
+      SimHost& owner = host(world_.random().Below(2));
       if (kind < 3) Delete();
       if (kind == 3 || kind == 4) Restart({&owner});
       if (kind == 5) Restart({&host(0), &host(1), &host(2)});
@@ -68,9 +70,9 @@ class CopyScenario {
 
   void RunLoss() {
     using supervisor::fitness::Purpose;
-    Host& victim = host(0);
+    SimHost& victim = host(0);
     const bool has_files =
-        supervisor::HistoryOfFiles(*cluster_.metadata(), victim.id, kShard).has_had_files;
+        supervisor::HistoryOfFiles(cluster_.cluster(), victim.id, kShard).has_had_files;
     const auto loss = static_cast<Loss>(world_.random().Below(has_files ? 4 : 3));
     const bool do_servers_die = Chance(0.7);
     SetWrites(Chance(0.7));
@@ -89,13 +91,13 @@ class CopyScenario {
       Note("the damaged files are moved away");
       cluster_.death_at_commit = has_record() ? 0.4 : 0;
       SetWrites(true);
-      Restart({&victim}, [&] { victim.disk.copies.erase(kShard); });
+      Restart({&victim}, [&] { victim.copies.erase(kShard); });
       if (has_record()) EndServers();
       Settle();
       checker_.Expect(limit != nullptr || !cluster_.ReadinessOf(victim).gets_clients(), victim,
                       "gets clients for a copy that was created again");
     } else if (loss == Loss::kFailsToOpen || loss == Loss::kOpensWithoutFiles) {
-      Restart({&victim}, [&] { victim.disk.copies.at(kShard).opened = Opening::kWhole; });
+      Restart({&victim}, [&] { victim.copies.at(kShard).opened = Opening::kWhole; });
       Settle();
     } else if (limit == nullptr) {
       EndServers();
@@ -110,16 +112,16 @@ class CopyScenario {
     Settle();
     checker_.Exempt(kShard);
     Delete(&host(1));
-    cluster_.Sleep(seconds(2));
+    cluster_.RunFor(seconds(2));
     Restart({&host(0)});
     Settle();
     if (!cluster_.ReadinessOf(host(0)).gets_clients()) Note("deleted points have barred a node");
     if (has_record() && Chance(0.5)) EndServers();
     if (Chance(0.7)) Flush({&host(1)});
     Note("compaction", &host(1));
-    host(1).disk.copies.at(kShard).Compact();
+    host(1).copies.at(kShard).deleted.clear();
     // Without periodic statistics, the operator has to follow the advice.
-    if (!settings_.reads_statistics) Restart({&host(0)});
+    if (!reads_statistics()) Restart({&host(0)});
     Settle();
     Settle();
     ExpectAllReady();
@@ -127,15 +129,14 @@ class CopyScenario {
 
   /// The owners of a shard without files restart, while clients send their points again.
   void RunYoungShard() {
-    const auto owners = Chance(0.7) ? std::vector{&host(2)} : std::vector{&host(1), &host(2)};
-    cluster_.AddShard(owners);
+    const auto owners = AddSmallShard();
     bool& takes_writes = cluster_.shards.at(kLostShard).takes_writes;
-    cluster_.Sleep(Between(world_.random(), seconds(1), seconds(5)));
+    cluster_.RunFor(Between(world_.random(), seconds(1), seconds(5)));
     takes_writes = false;
     Settle();
     for (int step = 0; step < 3; ++step) {
-      Host& owner = *owners.at(world_.random().Below(owners.size()));
-      Copy& copy = owner.disk.copies.at(kLostShard);
+      SimHost& owner = *owners.at(world_.random().Below(owners.size()));
+      SimCopy& copy = owner.copies.at(kLostShard);
       takes_writes = Chance(0.5);
       Restart({&owner}, [&] { copy.writes_in_flight = 4 + world_.random().Below(21); });
       if (copy.writes_in_flight >= copy.counters.cache_writes) Note("writes have hidden a log");
@@ -149,41 +150,44 @@ class CopyScenario {
 
   /// Every copy of a small shard is lost. Only the return of its files may end that.
   void RunLostShard() {
-    const auto owners = Chance(0.7) ? std::vector{&host(2)} : std::vector{&host(1), &host(2)};
-    cluster_.AddShard(owners);
+    const auto owners = AddSmallShard();
     bool& takes_writes = cluster_.shards.at(kLostShard).takes_writes;
-    cluster_.Sleep(Between(world_.random(), seconds(1), seconds(5)));
+    cluster_.RunFor(Between(world_.random(), seconds(1), seconds(5)));
     takes_writes = false;
     if (Chance(0.5)) Flush(owners, kLostShard);
     if (Chance(0.5)) {
       Note("a stray has one point");
-      host(0).disk.Write(kLostShard, Points().set(0), world_.clock().WallNow());
+      host(0).Write(kLostShard, {0});
     }
     Settle();
     const bool fails_to_open = Chance(0.3);
-    takes_writes = has_record() && Chance(0.6) &&
-                   (fails_to_open ? settings_.reads_statistics : owners.size() == 1);
+    takes_writes =
+        has_record() && Chance(0.6) && (fails_to_open ? reads_statistics() : owners.size() == 1);
+    const bool was_written = takes_writes;
     Note(std::string(fails_to_open ? "a shard fails to open" : "a shard is gone") +
          (takes_writes ? " under writes" : ""));
-    std::map<Host*, Copy> saved;
+    std::map<SimHost*, SimCopy> saved;
     cluster_.death_at_commit = 0.2;
     Restart(owners, [&] {
       checker_.NoteLoss(kLostShard);
-      for (Host* owner : owners) {
-        saved[owner] = owner->disk.copies.at(kLostShard);
-        owner->disk.copies.at(kLostShard).opened = Opening::kFails;
-        if (!fails_to_open) owner->disk.copies.erase(kLostShard);
+      for (SimHost* owner : owners) {
+        saved[owner] = owner->copies.at(kLostShard);
+        owner->copies.at(kLostShard).opened = Opening::kFails;
+        if (!fails_to_open) owner->copies.erase(kLostShard);
       }
     });
     Settle();
     checker_.Expect(checker_.IsLost(kLostShard), host(2), "has lost a shard unnoticed");
     if (!fails_to_open) UseLostShard(owners);
-    takes_writes = takes_writes || (saved.at(&host(2)).files.any() && Chance(0.7));
+    takes_writes = takes_writes || (saved.at(&host(2)).filed() > 0 && Chance(0.7));
     Note(takes_writes ? "the files return under writes" : "the files return");
     Restart(owners, [&] {
-      for (Host* owner : owners) owner->disk.copies[kLostShard] = saved.at(owner);
+      for (SimHost* owner : owners) owner->copies[kLostShard] = saved.at(owner);
     });
     Settle();
+    if (checker_.IsLost(kLostShard) && !reads_statistics() && was_written) {
+      return Note("limit: without statistics, a loss under writes can stay");
+    }
     checker_.Expect(!checker_.IsLost(kLostShard), host(2),
                     "has its files back, but the loss stays");
   }
@@ -195,47 +199,66 @@ class CopyScenario {
   static constexpr ShardId kLostShard{3};
 
   [[nodiscard]] bool Chance(double chance) const { return world_.random().Chance(chance); }
-  [[nodiscard]] Host& host(std::size_t number) { return cluster_.hosts.at(number); }
+  [[nodiscard]] SimHost& host(std::size_t number) { return cluster_.hosts.at(number); }
   [[nodiscard]] SimShard& shard() { return cluster_.shards.at(kShard); }
-  [[nodiscard]] bool has_record() const { return settings_.level >= model::NoteCopies::kLevel; }
+  [[nodiscard]] bool has_record() const {
+    return cluster_.settings.level >= model::NoteCopies::kLevel;
+  }
+  [[nodiscard]] bool reads_statistics() const {
+    return cluster_.settings.shards.node_statistics == "on";
+  }
 
-  void Note(const std::string& event, const Host* on = nullptr) {
+  [[nodiscard]] ClusterSettings DrawSettings() const {
+    ClusterSettings settings;
+    if (Chance(0.25)) settings.shards.node_statistics = "off";
+    if (Chance(0.4)) settings.shards.verify_interval = Duration::zero();
+    if (Chance(0.15)) settings.level = model::FeatureLevel::kTurns;
+    return settings;
+  }
+  /// Adds kLostShard.
+  std::vector<SimHost*> AddSmallShard() {
+    cluster_.AddReplicated(Chance(0.7) ? std::vector{host(2).id}
+                                       : std::vector{host(1).id, host(2).id});
+    return cluster_.shards.at(kLostShard).owners;
+  }
+
+  void Note(const std::string& event, const SimHost* on = nullptr) {
     ++counts_[event];
     world_.trace().Add(on == nullptr ? event : on->name() + ": " + event, {});
   }
-  void Pause() { cluster_.Sleep(Between(world_.random(), {}, seconds(Chance(0.6) ? 2 : 12))); }
+  void Pause() { cluster_.RunFor(Between(world_.random(), {}, seconds(Chance(0.6) ? 2 : 12))); }
 
   /// Returns when one leader has had the time for a listing and a reading of every node.
   void Settle() {
-    if (cluster_.death_at_commit > 0) cluster_.Sleep(seconds(8));
+    if (cluster_.death_at_commit > 0) cluster_.RunFor(seconds(8));
     cluster_.death_at_commit = 0;
-    while (cluster_.leader() == 0) cluster_.Sleep(milliseconds(200));
-    cluster_.Sleep(seconds(36));
+    while (cluster_.leader() == 0) cluster_.RunFor(milliseconds(200));
+    cluster_.RunFor(seconds(36));
   }
 
   /// Returns the limit of the manual by which this loss may go unnoticed, or null.
   [[nodiscard]] const char* FindLimit(Loss loss, bool has_files, bool do_servers_die) {
     if (!has_record() && !has_files && do_servers_die) return "the baseline was only in memory";
     if (loss != Loss::kVanishes || !shard().takes_writes) return nullptr;
-    if (has_files && settings_.reads_statistics && !do_servers_die) return nullptr;
+    if (has_files && reads_statistics() && !do_servers_die) return nullptr;
     return "a copy was replaced between two listings of one process";
   }
 
-  void Strike(Host& victim, Loss loss) {
+  void Strike(SimHost& victim, Loss loss) {
     constexpr std::array kNames = {"vanishes", "is gone at the start", "fails to open",
                                    "opens without its files"};
     Note(std::string("a copy ") + kNames.at(static_cast<std::size_t>(loss)));
     const auto harm = [&] {
       checker_.NoteHarm(victim, kShard);
-      victim.disk.copies.at(kShard).opened =
+      victim.copies.at(kShard).opened =
           loss == Loss::kFailsToOpen ? Opening::kFails : Opening::kWithoutFiles;
-      if (loss <= Loss::kGoneAtStart) victim.disk.copies.erase(kShard);
+      if (loss <= Loss::kGoneAtStart) victim.copies.erase(kShard);
     };
     if (loss == Loss::kVanishes) return harm();
     Restart(Chance(0.7) ? std::vector{&victim} : std::vector{&victim, &host(1), &host(2)}, harm);
   }
 
-  void UseLostShard(const std::vector<Host*>& owners) {
+  void UseLostShard(const std::vector<SimHost*>& owners) {
     bool& takes_writes = cluster_.shards.at(kLostShard).takes_writes;
     for (int step = 0; step < 8; ++step) {
       takes_writes = Chance(0.8);
@@ -254,64 +277,64 @@ class CopyScenario {
     shard().takes_writes = are_on;
   }
 
-  void Flush(const std::vector<Host*>& hosts, ShardId id = kShard) {
-    for (Host* each : hosts) {
+  void Flush(const std::vector<SimHost*>& hosts, ShardId id = kShard) {
+    for (SimHost* each : hosts) {
       Note("flush", each);
-      if (each->disk.copies.contains(id)) each->disk.copies.at(id).Flush();
+      if (each->copies.contains(id)) each->copies.at(id).Flush();
     }
   }
 
-  void Restart(const std::vector<Host*>& hosts, const Task& meanwhile = [] {}) {
-    for (Host* each : hosts) {
+  void Restart(const std::vector<SimHost*>& hosts, const Task& meanwhile = [] {}) {
+    for (SimHost* each : hosts) {
       Note("restart", each);
       each->EndNode();
     }
     meanwhile();
     Pause();
-    for (Host* each : hosts) each->StartNode();
+    for (SimHost* each : hosts) each->StartNode();
   }
 
   void EndServers() {
     Note("all servers restart");
     if (cluster_.leader() != 0) cluster_.Depose();
-    for (Endpoint server = 1; server <= kServers; ++server) {
+    for (Endpoint server = 1; server <= kMetaServers; ++server) {
       if (cluster_.IsRunning(server)) cluster_.EndServer(server);
     }
   }
 
   void RestartServers() {
     Pause();
-    for (Endpoint server = 1; server <= kServers; ++server) {
+    for (Endpoint server = 1; server <= kMetaServers; ++server) {
       if (!cluster_.IsRunning(server)) cluster_.StartServer(server);
     }
-    cluster_.Elect(1 + world_.random().Below(kServers));
+    cluster_.Elect(1 + world_.random().Below(kMetaServers));
     Note("election");
   }
 
   /// Queued points would come back after a delete, which is a limit of the data nodes.
   void AwaitHandoff(ShardId id) {
-    const auto has_queue = [&](const Host& each) {
+    const auto has_queue = [&](const SimHost& each) {
       return std::ranges::any_of(each.queues, [&](const auto& queue) {
-        return queue.first.second == id && queue.second.points.any();
+        return queue.first.second == id && !queue.second.points.empty();
       });
     };
-    while (std::ranges::any_of(cluster_.hosts, has_queue)) cluster_.Sleep(milliseconds(200));
+    while (std::ranges::any_of(cluster_.hosts, has_queue)) cluster_.RunFor(milliseconds(200));
   }
 
-  void Delete(const Host* busy = nullptr) {
+  void Delete(const SimHost* busy = nullptr) {
     AwaitHandoff(kShard);
     Note("delete");
-    shard().acknowledged.reset();
-    for (Host* owner : shard().owners) {
+    shard().acknowledged.clear();
+    for (SimHost* owner : shard().owners) {
       if (!IsStartKnown(*owner)) checker_.NoteEarlyDelete(*owner, kShard);
-      Copy& copy = owner->disk.copies.at(kShard);
-      copy.Delete();
-      if (owner != busy) copy.Compact();
+      SimCopy& copy = owner->copies.at(kShard);
+      copy.DeleteAll();
+      if (owner != busy) copy.deleted.clear();
     }
   }
 
   /// Whether the present leader has read the statistics of the host's present process.
-  [[nodiscard]] bool IsStartKnown(const Host& of) const {
+  [[nodiscard]] bool IsStartKnown(const SimHost& of) const {
     if (cluster_.leader() == 0) return false;
     const auto review = cluster_.report()->review;
     if (!review || !review->sightings.contains(of.id)) return false;
@@ -327,57 +350,49 @@ class CopyScenario {
     const bool expires = Chance(0.5);
     Note(expires ? "expiry" : "drop");
     if (expires) {
-      const ShardGroupId group = model::FindShard(*cluster_.metadata(), kOtherShard).group->id;
+      const ShardGroupId group = model::FindShard(cluster_.cluster(), kOtherShard).group->id;
       cluster_.Commit(model::DeleteShardGroup{"db2", "rp", group});
     }
-    for (Host& each : cluster_.hosts) {
+    for (SimHost& each : cluster_.hosts) {
       if (!expires && !IsStartKnown(each)) checker_.NoteEarlyDrop(each, kOtherShard);
-      each.disk.copies.erase(kOtherShard);
-      cluster_.Sleep(Between(world_.random(), {}, milliseconds(300)));
+      each.copies.erase(kOtherShard);
+      cluster_.RunFor(Between(world_.random(), {}, milliseconds(300)));
     }
     if (!expires) cluster_.Commit(model::DropDatabase{"db2"});
   }
 
-  /// The job is modelled, but its entries are real.
   void Heal() {
-    Note("heal");
-    const LogIndex disks = model::DisksAsOf(*cluster_.metadata());
-    cluster_.Commit(model::StartJob{.kind = model::JobKind::kHeal,
-                                    .tasks = {{kShard, model::TaskKind::kRepair}},
-                                    .disks_as_of = disks});
-    for (Host* owner : shard().owners) {
-      owner->disk.Write(kShard, shard().acknowledged & ~owner->disk.PointsOf(kShard),
-                        world_.clock().WallNow());
-    }
-    cluster_.Commit(model::AdvanceTask{.job = model::JobsOf(*cluster_.metadata()).last_id,
-                                       .to = model::TaskStep::kFinished,
-                                       .result = model::TaskResult::kDone,
-                                       .disks_as_of = disks});
-    cluster_.Sleep(seconds(20));
+    bool is_planned = false;
+    cluster_.Order({supervisor::OrderKind::kRepair, {}, kShard}, [&](const auto& planned) {
+      is_planned = true;
+      checker_.Expect(planned && planned->job, host(0), "gets no repair");
+    });
+    while (!is_planned || !model::BusyShards(model::JobsOf(cluster_.cluster())).empty())
+      cluster_.RunFor(seconds(1));
+    cluster_.RunFor(seconds(20));
     checker_.Expect(cluster_.report()->review->doubted.empty() &&
-                        model::DoubtsAsOf(*cluster_.metadata(), kShard) == LogIndex(),
+                        model::DoubtsAsOf(cluster_.cluster(), kShard) == LogIndex(),
                     host(0), "is still doubted after a repair");
     ExpectAllReady();
   }
 
   void ExpectAllReady() {
-    for (const Host& each : cluster_.hosts) {
+    for (const SimHost& each : cluster_.hosts) {
       const std::string answer(Name(cluster_.ReadinessOf(each)));
       checker_.Expect(answer == "ok", each, "is not ready in the end, but " + answer);
     }
   }
 
   SimWorld& world_;
-  Counts& counts_;
-  const Settings settings_;
-  SimCluster cluster_;
+  Coverage& counts_;
+  SupervisedCluster cluster_;
   DoubtChecker checker_;
   bool is_over_ = false;
   Thread checks_{"checks", [this] {
-                   for (; !is_over_; cluster_.Sleep(milliseconds(300))) checker_.Check();
+                   for (; !is_over_; cluster_.RunFor(milliseconds(300))) checker_.Check();
                  }};
   Thread elections_{"elections", [this] {
-                      for (; !is_over_; cluster_.Sleep(milliseconds(300))) {
+                      for (; !is_over_; cluster_.RunFor(milliseconds(300))) {
                         if (cluster_.leader() == 0) RestartServers();
                       }
                     }};

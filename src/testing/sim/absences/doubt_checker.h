@@ -24,34 +24,34 @@ namespace almanac::testing::sim::absences {
 
 class DoubtChecker {
  public:
-  DoubtChecker(SimWorld& world, SimCluster& cluster, Counts& counts)
+  DoubtChecker(SimWorld& world, SupervisedCluster& cluster, Coverage& counts)
       : world_(world), cluster_(cluster), counts_(counts) {}
 
   /// Call it just before the fault.
-  void NoteHarm(const Host& host, ShardId shard) {
-    harms_[{shard, host.id}] = {host.disk.PointsOf(shard)};
+  void NoteHarm(const SimHost& host, ShardId shard) {
+    harms_[{shard, host.id}] = {host.PointsOf(shard)};
   }
 
   /// A drop removes this copy before the leader knows when its node started. That looks exactly
   /// like a failure to open, until the drop reaches the metadata.
-  void NoteEarlyDrop(const Host& host, ShardId shard) { dropped_.emplace(shard, host.id); }
+  void NoteEarlyDrop(const SimHost& host, ShardId shard) { dropped_.emplace(shard, host.id); }
 
   /// A delete empties this copy before the leader knows when its node started. That looks exactly
   /// like a start without its files, until the leader has read the other owners again.
-  void NoteEarlyDelete(const Host& host, ShardId shard) {
+  void NoteEarlyDelete(const SimHost& host, ShardId shard) {
     deleted_at_[{shard, host.id}] = world_.clock().Now();
   }
 
   /// Call it just before a fault that strikes every copy of the shard.
   void NoteLoss(ShardId shard) { losses_[shard] = {cluster_.shards.at(shard).acknowledged}; }
   [[nodiscard]] bool IsLost(ShardId shard) const {
-    return std::ranges::count(supervisor::LostShards(*cluster_.metadata()), shard) > 0;
+    return std::ranges::count(supervisor::LostShards(cluster_.cluster()), shard) > 0;
   }
   /// A healthy copy of the shard may be blamed, because another one still counts deleted points.
   void Exempt(ShardId shard) { exempt_.insert(shard); }
 
   /// What the leader says of the copy, including kDamaged. There must be a leader.
-  [[nodiscard]] supervisor::fitness::Conditions ConditionsOf(const Host& host,
+  [[nodiscard]] supervisor::fitness::Conditions ConditionsOf(const SimHost& host,
                                                              ShardId shard) const {
     const auto report = cluster_.report();
     const auto metadata = cluster_.metadata();
@@ -69,11 +69,10 @@ class DoubtChecker {
         continue;
       }
       // A drop removes every copy before it changes the metadata.
-      const Host& last = *shard.owners.back();
-      Expect(!last.disk.copies.contains(id) || !IsLost(id), last,
-             "has a shard that counts as lost");
+      const SimHost& last = *shard.owners.back();
+      Expect(!last.copies.contains(id) || !IsLost(id), last, "has a shard that counts as lost");
       if (exempt_.contains(id)) continue;
-      for (const Host* owner : shard.owners) {
+      for (const SimHost* owner : shard.owners) {
         const auto harm = harms_.find({id, owner->id});
         if (harm != harms_.end()) {
           CheckHarmed(*owner, id, harm->second);
@@ -88,7 +87,7 @@ class DoubtChecker {
     }
   }
 
-  void Expect(bool holds, const Host& host, const std::string& otherwise) {
+  void Expect(bool holds, const SimHost& host, const std::string& otherwise) {
     if (!holds) world_.Violation(host.name() + " " + otherwise);
   }
 
@@ -96,40 +95,40 @@ class DoubtChecker {
   using Condition = supervisor::fitness::Condition;
 
   struct Harm {
-    Points lost;
+    PointSet lost;
     bool was_doubted = false;
     bool was_certain = false;
   };
 
-  [[nodiscard]] bool IsBlamed(const Host& host, ShardId shard) const {
+  [[nodiscard]] bool IsBlamed(const SimHost& host, ShardId shard) const {
     const supervisor::fitness::Conditions is = ConditionsOf(host, shard);
     return is.Has(Condition::kUnreadable) ||
            (is.Has(Condition::kDamaged) && cluster_.ReadinessOf(host).bar == Condition::kDamaged);
   }
 
-  [[nodiscard]] bool HasOutdatedWitness(const Host& host, ShardId shard) const {
+  [[nodiscard]] bool HasOutdatedWitness(const SimHost& host, ShardId shard) const {
     const auto deleted = deleted_at_.find({shard, host.id});
     if (deleted == deleted_at_.end() || world_.clock().Now() > deleted->second + seconds(3)) {
       return false;
     }
     const auto report = cluster_.report();
-    return std::ranges::any_of(cluster_.shards.at(shard).owners, [&](const Host* other) {
+    return std::ranges::any_of(cluster_.shards.at(shard).owners, [&](const SimHost* other) {
       return other != &host && report->Find(other->id)->reading.asked_at < deleted->second;
     });
   }
 
   void CheckLoss(ShardId id, Harm& loss) {
     const SimShard& shard = cluster_.shards.at(id);
-    Points missing = loss.lost;
-    for (const Host* owner : shard.owners) missing &= ~owner->disk.PointsOf(id);
+    PointSet missing = loss.lost;
+    for (const SimHost* owner : shard.owners) missing -= owner->PointsOf(id);
     const bool is_lost = IsLost(id);
-    if (!std::exchange(loss.was_certain, is_lost) || missing.none()) return;
+    if (!std::exchange(loss.was_certain, is_lost) || missing.empty()) return;
     ++counts_["a recorded loss was judged"];
     Expect(is_lost, *shard.owners.front(), "lacks the points of a shard whose loss has ended");
   }
 
-  void CheckHarmed(const Host& host, ShardId shard, Harm& harm) {
-    if ((harm.lost & cluster_.shards.at(shard).acknowledged & ~host.disk.PointsOf(shard)).none())
+  void CheckHarmed(const SimHost& host, ShardId shard, Harm& harm) {
+    if (((harm.lost & cluster_.shards.at(shard).acknowledged) - host.PointsOf(shard)).empty())
       return;
     const auto metadata = cluster_.metadata();
     const model::Observations& record = model::ObservationsOf(*metadata);
@@ -152,8 +151,8 @@ class DoubtChecker {
   }
 
   SimWorld& world_;
-  SimCluster& cluster_;
-  Counts& counts_;
+  SupervisedCluster& cluster_;
+  Coverage& counts_;
   std::map<std::pair<ShardId, NodeId>, Harm> harms_;
   std::set<std::pair<ShardId, NodeId>> dropped_;
   std::map<std::pair<ShardId, NodeId>, Instant> deleted_at_;

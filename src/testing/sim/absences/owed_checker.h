@@ -10,9 +10,12 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
+#include <set>
 #include <string>
 
 #include "model/jobs/shard_jobs.h"
+#include "model/placement/placement.h"
 #include "testing/sim/absences/client.h"
 
 namespace almanac::testing::sim::absences {
@@ -23,45 +26,52 @@ inline constexpr std::chrono::minutes kOverdueAfter{10};
 /// A leader that has barred a node for this long has had the time to commit why.
 inline constexpr seconds kRecording{2};
 
-/// How long a server that has just started delays the answer `undecided`.
-inline constexpr milliseconds kUndecidedDelay{1500};
-
 class OwedChecker {
  public:
-  OwedChecker(SimWorld& world, SimCluster& cluster, Counts& counts)
+  OwedChecker(SimWorld& world, SupervisedCluster& cluster, Coverage& counts)
       : world_(world), cluster_(cluster), counts_(counts) {}
 
-  void NoteFault(const Host& host) {
+  void NoteFault(const SimHost& host) {
     History& history = hosts_[&host];
-    history = {
-        .left_at = now(), .changed_at = now(), .is_away = true, .owed = std::move(history.owed)};
+    history = {.left_at = now(),
+               .changed_at = now(),
+               .is_away = true,
+               .owed = std::move(history.owed),
+               .owned = std::move(history.owned)};
   }
   /// `has_restarted`: the node's process is a new one, which a leader can see afterwards.
-  void NoteReturn(const Host& host, bool has_restarted) {
+  void NoteReturn(const SimHost& host, bool has_restarted) {
     Check();
     History& history = hosts_[&host];
     history.changed_at = now();
     history.is_away = false;
     history.has_restarted = has_restarted;
     for (const auto& [id, shard] : cluster_.shards) {
-      if (Owns(host, shard)) history.owed[id] = shard.acknowledged & ~host.disk.PointsOf(id);
+      if (!Owns(host, shard)) continue;
+      // The writes around a join reach a new owner through its job, not through handoff.
+      PointSet queued;
+      for (const SimHost& sender : cluster_.hosts) queued |= sender.QueuedFor(host.id, id);
+      const PointSet lacking = shard.acknowledged - host.PointsOf(id);
+      history.owed[id] |= IsFilled(cluster_.cluster(), host, id) ? lacking & queued : lacking;
     }
     Check();
   }
   [[nodiscard]] bool AreAllFit() {
     return std::ranges::all_of(cluster_.hosts,
-                               [&](const Host& host) { return hosts_[&host].is_fit; });
+                               [&](const SimHost& host) { return hosts_[&host].is_fit; });
   }
 
   void Check() {
     UpdateHistories();
-    for (Host& host : cluster_.hosts) {
+    for (SimHost& host : cluster_.hosts) {
       const auto readiness = cluster_.ReadinessOf(host);
       History& history = hosts_[&host];
       if (std::exchange(history.readiness, Name(readiness)) != Name(readiness)) {
         world_.trace().Add(host.name() + " is " + history.readiness, {});
       }
-      if (readiness.gets_clients()) history.admitted_at = now();
+      using enum supervisor::fitness::Condition;
+      if (readiness.gets_clients() || readiness.bar == kDraining || readiness.bar == kLagging)
+        history.admitted_at = now();
       if (HasLedFor(kRecording, std::max(history.changed_at, history.admitted_at)))
         history.seen_at = history.seen_at.value_or(now());
       const bool is_admitted = IsAdmitted(host, readiness);
@@ -76,7 +86,7 @@ class OwedChecker {
         if (!IsOwed(host, id)) continue;
         ++counts_[IsLeaderSettled() ? "an owed copy was judged"
                                     : "an owed copy was judged around an election"];
-        if (is_admitted) Judge(host, id, "gets clients", LimitOfClients(host));
+        if (is_admitted) Judge(host, id, "gets clients", LimitOfClients(host, id));
         if (is_read) Judge(host, id, "is read", LimitOfReads(host, id));
         if (MayStandIn(host, id)) Judge(host, id, "may stand in", nullptr);
       }
@@ -88,7 +98,7 @@ class OwedChecker {
   struct History {
     Instant left_at{};
     Instant changed_at{};   ///< When it last left or returned.
-    Instant admitted_at{};  ///< When it last got clients.
+    Instant admitted_at{};  ///< When it was last not barred for an absence.
     bool is_away = false;
     bool has_restarted = false;
     std::optional<Instant>
@@ -97,40 +107,77 @@ class OwedChecker {
     /// next absence ends that.
     bool is_fit = false;
     Instant doubted_at{};  ///< The last time at which that did not hold.
-    std::map<ShardId, Points> owed{};
-    std::optional<Instant> delayed_since{};
+    std::map<ShardId, PointSet> owed{};
+    std::set<ShardId> owned{};
+    std::map<ShardId, PointSet> stranded{};  ///< On a sender that was away during its job.
+    std::set<ShardId> inherited{};  ///< A job has filled these from a copy that was owed points.
+    std::unique_ptr<supervisor::fitness::ReadinessQuestion> question{};  ///< Not answered yet.
+    bool was_undecided = false;
     std::string readiness{};
   };
 
   [[nodiscard]] Instant now() const { return world_.clock().Now(); }
-  [[nodiscard]] static bool Owns(const Host& host, const SimShard& shard) {
+  [[nodiscard]] static bool Owns(const SimHost& host, const SimShard& shard) {
     return std::ranges::count(shard.owners, &host) > 0;
   }
   [[nodiscard]] bool HasLedFor(Duration time, Instant since = {}) const {
     return cluster_.leader() != 0 && std::max(cluster_.elected_at(), since) + time < now();
   }
   [[nodiscard]] bool IsLeaderSettled() const { return HasLedFor(kNewLeader); }
-  [[nodiscard]] bool IsOwed(const Host& host, ShardId id) {
+  [[nodiscard]] bool IsOwed(const SimHost& host, ShardId id) {
     return Owns(host, cluster_.shards.at(id)) &&
-           (hosts_[&host].owed[id] & ~host.disk.PointsOf(id)).any();
+           !(hosts_[&host].owed[id] - host.PointsOf(id)).empty();
   }
 
   /// Whether a load balancer that has kept asking has got a positive answer for the running host.
-  [[nodiscard]] bool IsAdmitted(const Host& host, supervisor::fitness::Readiness readiness) {
-    std::optional<Instant>& since = hosts_[&host].delayed_since;
-    if (!host.answers() || !cluster_.DelaysUndecided() ||
-        readiness.kind != supervisor::fitness::Readiness::Kind::kUndecided) {
-      since.reset();
+  [[nodiscard]] bool IsAdmitted(const SimHost& host, supervisor::fitness::Readiness readiness) {
+    using supervisor::fitness::Readiness;
+    History& history = hosts_[&host];
+    if (!host.answers() || readiness.kind != Readiness::Kind::kUndecided) {
+      history.question.reset();
+      history.was_undecided = false;
       return readiness.gets_clients();
     }
-    since = since.value_or(now());
-    return *since + kUndecidedDelay <= now();
+    if (!history.question)
+      history.question =
+          std::make_unique<supervisor::fitness::ReadinessQuestion>(cluster_.AskReadiness(host));
+    if (history.question->Try()) {
+      history.question.reset();
+      history.was_undecided = true;
+    }
+    return history.was_undecided;
+  }
+
+  /// A new owner is owed what the leader knows that its donor could have been owed.
+  void NoteOwnership(const SimHost& host, ShardId id) {
+    History& history = hosts_[&host];
+    if (!Owns(host, cluster_.shards.at(id))) {
+      history.owned.erase(id);
+      history.inherited.erase(id);
+      history.owed.erase(id);
+    } else if (history.owned.insert(id).second) {
+      for (auto& [other, its] : hosts_) {
+        if (its.seen_at && other != &host) history.owed[id] |= its.owed[id] - host.PointsOf(id);
+      }
+      const std::uint64_t last = cluster_.shards.at(id).last_point;
+      history.owed[id] -= PointSet::Range(last - std::min(last, kJoinLagPoints), last);
+      if (history.owed[id].empty()) return;
+      history.inherited.insert(id);
+      ++counts_["a new owner has joined without owed points"];
+    } else if (history.inherited.contains(id) && IsFilled(cluster_.cluster(), host, id)) {
+      for (const SimHost& sender : cluster_.hosts) {
+        if (sender.answers()) continue;
+        for (const SimHost& target : cluster_.hosts)
+          history.stranded[id] |= sender.QueuedFor(target.id, id);
+      }
+    }
   }
 
   void UpdateHistories() {
     const bool can_read_all =
-        IsLeaderSettled() && std::ranges::all_of(cluster_.hosts, &Host::answers);
-    for (const Host& host : cluster_.hosts) {
+        IsLeaderSettled() && std::ranges::all_of(cluster_.hosts, &SimHost::answers);
+    for (const SimHost& host : cluster_.hosts) {
+      for (const auto& [id, shard] : cluster_.shards) NoteOwnership(host, id);
       History& history = hosts_[&host];
       if (history.is_away ? HasLedFor(kUnnoticedAbsence, history.changed_at)
                           : history.has_restarted && HasLedFor(kNewLeader, history.changed_at)) {
@@ -146,18 +193,14 @@ class OwedChecker {
   }
 
   /// Whether the host must count as fit for that shard, or for clients if `shard` is 0.
-  [[nodiscard]] bool IsFitFor(const Host& host, ShardId shard) {
-    if (!hosts_[&host].is_fit) return false;
-    const auto metadata = cluster_.metadata();
-    return std::ranges::none_of(model::JobsOf(*metadata).jobs, [&](const auto& job) {
-      const model::ShardTask& task = *job->tasks.at(0);
-      return !model::HasEnded(job->state) && task.destination == host.id &&
-             (shard == ShardId() || task.shard == shard);
-    });
+  [[nodiscard]] bool IsFitFor(const SimHost& host, ShardId shard) {
+    const model::Cluster& metadata = cluster_.cluster();
+    return hosts_[&host].is_fit && !IsFilled(metadata, host, shard) &&
+           (shard != ShardId() || !model::PlacementOf(metadata).MarksOf(host.id).is_draining);
   }
 
   /// As `maintenance start` would judge it, if it was called at the host's return.
-  [[nodiscard]] bool MayStandIn(const Host& host, ShardId id) const {
+  [[nodiscard]] bool MayStandIn(const SimHost& host, ShardId id) const {
     if (cluster_.leader() == 0) return false;
     const auto report = cluster_.report();
     const auto metadata = cluster_.metadata();
@@ -169,25 +212,43 @@ class OwedChecker {
   }
 
   // These two return the stated rule that lets the owed node serve, or null.
-  [[nodiscard]] const char* LimitOfClients(const Host& host) {
+  [[nodiscard]] const char* LimitOfClients(const SimHost& host, ShardId id) {
+    if (hosts_[&host].inherited.contains(id)) {
+      const auto is_donor = [&](const SimHost* other) { return IsFitFor(*other, {}); };
+      const auto lags = [&](const SimHost& other) {
+        return &other != &host && IsFilled(cluster_.cluster(), other, {});
+      };
+      if (std::ranges::none_of(cluster_.shards.at(id).owners, is_donor)) return "no owner is fit";
+      return std::ranges::any_of(cluster_.hosts, lags) ? "only one new owner loses its clients"
+                                                       : nullptr;
+    }
     if (now() > hosts_[&host].changed_at + kOverdueAfter - seconds(1)) return "overdue";
-    const auto is_fit = [&](const Host& other) { return IsFitFor(other, {}); };
+    const auto is_fit = [&](const SimHost& other) { return IsFitFor(other, {}); };
     return std::ranges::any_of(cluster_.hosts, is_fit) ? nullptr : "no node is fit";
   }
-  [[nodiscard]] const char* LimitOfReads(const Host& host, ShardId id) {
+  [[nodiscard]] const char* LimitOfReads(const SimHost& host, ShardId id) {
     if (now() > hosts_[&host].changed_at + kOverdueAfter - seconds(1)) return "overdue";
     const History& history = hosts_[&host];
     if (!history.has_restarted && history.changed_at < history.left_at + kUnnoticedAbsence &&
         history.seen_at > now() - kNewLeader) {
       return "a short outage leaves the gateway its old verdict";
     }
-    if (host.has_spent_its_wait() && !IsLeaderSettled()) return "the gateway has no verdict";
-    const auto is_fit = [&](const Host* other) { return IsFitFor(*other, id); };
+    if (host.gate()->wait_end().has_value() && !IsLeaderSettled())
+      return "the gateway has no verdict";
+    const auto is_fit = [&](const SimHost* other) {
+      return IsFitFor(*other, id) && !IsOwed(*other, id);
+    };
     return std::ranges::any_of(cluster_.shards.at(id).owners, is_fit) ? nullptr : "no owner is fit";
   }
 
-  void Judge(const Host& host, ShardId id, const std::string& use, const char* limit) {
-    if (!hosts_[&host].seen_at) limit = "no leader has had the time to see the absence";
+  void Judge(const SimHost& host, ShardId id, const std::string& use, const char* limit) {
+    History& history = hosts_[&host];
+    if (history.inherited.contains(id) && !IsFilled(cluster_.cluster(), host, id) &&
+        (history.owed[id] - host.PointsOf(id) - history.stranded[id]).empty()) {
+      limit = "a job has ended without the writes on an absent sender";
+    }
+    if (!history.seen_at && !history.inherited.contains(id))
+      limit = "no leader has had the time to see the absence";
     if (limit != nullptr) {
       ++counts_[std::string("limit: ") + limit];
     } else {
@@ -199,16 +260,17 @@ class OwedChecker {
   /// A job that relied on an owed copy would delete the only copy that has these points.
   void CheckNoPointIsLost() {
     for (const auto& [id, shard] : cluster_.shards) {
-      Points lost = shard.acknowledged;
-      for (const Host& host : cluster_.hosts) lost &= ~host.disk.PointsOf(id);
-      if (lost.any()) world_.Violation("shard " + std::to_string(id.value()) + " has lost points");
+      PointSet lost = shard.acknowledged;
+      for (const SimHost& host : cluster_.hosts) lost -= host.PointsOf(id);
+      if (!lost.empty())
+        world_.Violation("shard " + std::to_string(id.value()) + " has lost points");
     }
   }
 
   SimWorld& world_;
-  SimCluster& cluster_;
-  Counts& counts_;
-  std::map<const Host*, History> hosts_;
+  SupervisedCluster& cluster_;
+  Coverage& counts_;
+  std::map<const SimHost*, History> hosts_;
 };
 
 }  // namespace almanac::testing::sim::absences

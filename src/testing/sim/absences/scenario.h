@@ -39,14 +39,14 @@ inline bool EndsNode(Absence absence) {
   return !KeepsConnections(absence) && absence != Absence::kGatewayRestart;
 }
 
-inline void Leave(Host& host, Absence absence) {
+inline void Leave(SimHost& host, Absence absence) {
   host.SetPaused(absence == Absence::kPause);
   host.SetCut(LosesPower(absence) || absence == Absence::kNoNetwork);
   if (EndsGateway(absence)) host.EndGateway();
   if (EndsNode(absence)) host.EndNode();
 }
 /// Returns when the node answers.
-inline void Return(Host& host, Absence absence) {
+inline void Return(SimHost& host, Absence absence) {
   host.SetPaused(false);
   host.SetCut(false);
   if (EndsGateway(absence)) host.StartGateway();
@@ -56,16 +56,24 @@ inline void Return(Host& host, Absence absence) {
 /// Each method returns when its fault is over.
 class Scenario {
  public:
-  Scenario(SimWorld& world, Counts& counts)
-      : world_(world), counts_(counts), cluster_(world), client_(world, cluster_, counts) {}
-  ~Scenario() { is_over_ = true; }
+  Scenario(SimWorld& world, Coverage& counts)
+      : world_(world),
+        counts_(counts),
+        cluster_(world, RefillingSettings()),
+        client_(world, cluster_, counts) {
+    cluster_.StartClient();
+  }
+  ~Scenario() {
+    is_over_ = true;
+    cluster_.Count(counts_);
+  }
   Scenario(const Scenario&) = delete;
   Scenario& operator=(const Scenario&) = delete;
 
-  [[nodiscard]] Host& host(std::size_t number) {
+  [[nodiscard]] SimHost& host(std::size_t number) {
     return cluster_.hosts[number % cluster_.hosts.size()];
   }
-  void Wait(Duration time) const { cluster_.Sleep(time); }
+  void Wait(Duration time) const { cluster_.RunFor(time); }
 
   /// Adds hosts. Each shares a new shard with the host before it.
   void Join(std::size_t count) {
@@ -75,24 +83,24 @@ class Scenario {
     Wait(gateway::kVerdictWaitMax);
     for (std::size_t i = first; i < first + count; ++i) cluster_.AddData(host(i));
     for (std::size_t i = first; i < first + count; ++i) {
-      cluster_.AddShard({&host(i), &host(i + first + count - 1)});
+      cluster_.AddReplicated({host(i).id, host(i + first + count - 1).id});
     }
   }
 
-  void TakeAway(Host& host, Absence absence, Duration time) {
+  void TakeAway(SimHost& host, Absence absence, Duration time) {
     using enum Absence;
     Note(kAbsenceNames.at(static_cast<std::size_t>(absence)), &host);
-    const bool is_silent =
-        KeepsConnections(absence) && (time < kUnnoticedAbsence || host.has_spent_its_wait());
-    client_.NoteFault(host, is_silent || (absence >= kEmptyDisk && !cluster_.IsMarked(host)));
+    const bool is_silent = KeepsConnections(absence) &&
+                           (time < kUnnoticedAbsence || host.gate()->wait_end().has_value());
+    client_.NoteFault(host,
+                      is_silent || (absence >= kEmptyDisk && !host.IsMarked(cluster_.cluster())));
     Leave(host, absence);
     if (absence >= kEmptyDisk) {
-      if (supervisor::RecordedEpoch(*cluster_.metadata(), host.id) == 0)
-        client_.NoteUnmarkedLoss(host);
       client_.NoteDiskLoss(host);
-      host.disk = {};
+      host.copies.clear();
+      host.markers.clear();
     }
-    if (absence == kReinstalled) host.Detach();
+    if (absence == kReinstalled) host.SetAttached(false);
     Wait(time);
     Return(host, absence);
     Note("return", &host);
@@ -110,7 +118,7 @@ class Scenario {
     if (crashes) cluster_.EndServer(old);
     Wait(election);
     client_.Check();
-    cluster_.Elect((old + world_.random().Below(2)) % kServers + 1);
+    cluster_.Elect((old + world_.random().Below(2)) % kMetaServers + 1);
     Note("election");
     if (crashes) cluster_.StartServer(old);
   }
@@ -130,7 +138,7 @@ class Scenario {
       Wait(Between(random, {}, time + seconds(5)));
       const std::uint64_t kind = random.Below(8);
       const Duration its_time = some_time();
-      Host& other = host(victim + 1 + random.Below(cluster_.hosts.size() - 1));
+      SimHost& other = host(victim + 1 + random.Below(cluster_.hosts.size() - 1));
       if (kind < 2) ChangeLeader(its_time, kind == 0);
       if (kind == 2) TakeAway(other, some_absence(), its_time);
       if (kind == 3) Join(1);
@@ -139,14 +147,19 @@ class Scenario {
   }
 
  private:
-  void Note(const std::string& event, const Host* host = nullptr) {
+  static ClusterSettings RefillingSettings() {
+    ClusterSettings settings;
+    settings.shards.auto_refill = true;
+    return settings;
+  }
+  void Note(const std::string& event, const SimHost* host = nullptr) {
     ++counts_[event];
     world_.trace().Add(host == nullptr ? event : host->name() + ": " + event, {});
   }
 
   SimWorld& world_;
-  Counts& counts_;
-  SimCluster cluster_;
+  Coverage& counts_;
+  SupervisedCluster cluster_;
   Client client_;
   bool is_over_ = false;
   Thread reader_{"client", [this] {

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The time that merges take in a ShardWorld whose shards are large.
+// The time that merges take if the modelled shards are large.
 //
 // Layer: testing/sim.
 #pragma once
@@ -16,7 +16,7 @@
 #include "base/random.h"
 #include "datanode/throttle.h"
 #include "supervisor/copies/shard_copies.h"
-#include "testing/sim/sim_data_node.h"
+#include "testing/sim/supervised/host.h"
 
 namespace almanac::testing::sim {
 
@@ -33,20 +33,20 @@ class SlowMerges {
 
   struct Merge {
     const supervisor::copies::Pair& pair;
-    const SimDataNode& source;
+    const SimHost& source;
     bool is_round;
   };
 
   void NoteRead(const supervisor::copies::Pair& pair, Instant now) { ReadAt(pair) = now; }
 
-  /// Call it when a merge has read the copy. If the node compacts it meanwhile, it gets `version`,
-  /// so that the merge's result describes files that have gone. The merge then reads the new file.
-  void CompactDuringRead(SimCopy& copy, std::uint64_t version,
-                         supervisor::copies::Progress& progress, const Clock& clock, Random& random,
-                         const std::stop_token& stop) {
+  /// Call it when a merge has read the copy. If the node compacts it meanwhile, its version
+  /// changes, so that the merge's result describes files that have gone. The merge then reads the
+  /// new file.
+  void CompactDuringRead(SimCopy& copy, supervisor::copies::Progress& progress, const Clock& clock,
+                         Random& random, const std::stop_token& stop) {
     if (compaction_chance == 0 || !random.Chance(compaction_chance / 2)) return;
     ++compactions;
-    copy.version = version;
+    copy.Touch(clock.WallNow());
     progress.reads_again = true;
     static_cast<void>(datanode::PauseUnlessStopped(clock, compacted_file_time, stop));
     progress.reads_again = false;
@@ -64,14 +64,13 @@ class SlowMerges {
     if (merge.is_round && random.Chance(compaction_chance)) pause(compacted_file_time);
     const Instant counts_from = clock.Now() + (began - ReadAt(merge.pair)) / 10 * 9 - 2 * kWindow;
     const auto count_held = [&] {
-      const auto copy = merge.source.copies.find(merge.pair.shard.id);
-      return copy == merge.source.copies.end() ? 0 : std::ssize(copy->second.points);
+      return static_cast<std::ptrdiff_t>(merge.source.PointsOf(merge.pair.shard.id).size());
     };
     Window window{clock.Now(), count_held()};
     int lost_windows = 0;
     ++writing_;
-    auto next = points.begin();
-    for (; next != points.end() && lost_windows < 2 && pause(value_time * writing_); ++next) {
+    std::size_t next = 0;
+    for (; next < points.size() && lost_windows < 2 && pause(value_time * writing_); ++next) {
       ++window.written;
       if (merge.is_round && clock.Now() >= counts_from) {
         if (clock.Now() - window.began < kWindow) continue;
@@ -81,8 +80,8 @@ class SlowMerges {
       window = {clock.Now(), count_held()};
     }
     --writing_;
-    const bool is_complete = next == points.end();
-    points.erase(next, points.end());
+    const bool is_complete = next == points.size();
+    points = points.First(next);
     if (is_complete) NoteRead(merge.pair, began);
     return is_complete;
   }

@@ -15,23 +15,22 @@
 #include "base/check.h"
 #include "store/store.h"
 
-namespace almanac::testing::sim::absences {
+namespace almanac::testing::sim {
 
-class Replica final : public consensus::Consensus {
+class ModelledReplica final : public consensus::Consensus {
  public:
   using Order = std::function<void(std::string, consensus::ProposeDone)>;
 
   /// `order` gets the proposals that this replica receives while it leads.
-  Replica(RaftId self, const Clock& clock, Random& random, Order order)
+  ModelledReplica(RaftId self, const Clock& clock, Random& random, Order order)
       : self_(self), order_(std::move(order)), store_({}, clock, random) {}
 
   [[nodiscard]] store::Store& store() { return store_; }
-  [[nodiscard]] const store::Store& store() const { return store_; }
 
   /// Loads a snapshot, and attaches the store.
-  void Start(consensus::StateCapture& snapshot, LogIndex index, Term term) {
+  void Start(const std::shared_ptr<const model::Cluster>& cluster, LogIndex index, Term term) {
     std::string bytes;
-    const Status captured = snapshot.WriteTo([&](std::string_view chunk) {
+    const Status captured = store_.Capture(cluster)->WriteTo([&](std::string_view chunk) {
       bytes += chunk;
       return Status();
     });
@@ -87,4 +86,4 @@ class Replica final : public consensus::Consensus {
   store::Store store_;
 };
 
-}  // namespace almanac::testing::sim::absences
+}  // namespace almanac::testing::sim
