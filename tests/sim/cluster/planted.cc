@@ -89,6 +89,8 @@ constexpr Bug kBugs[] = {
      "Absences.LeadersAtRandom"},
     {"LateWriteIsDebt", "a new leader takes any queue for a node that once restarted for a debt", 0,
      "Absences.LeadersAtRandom"},
+    {"BehindDonorIsFresh", "a copy joins unmarked, although its donor is catching up", 0,
+     "Absences.LeadersAtRandom"},
     // Engine adapter.
     {"PendingForgottenOnStepDown", "a deposed leader does not fail pending requests", 0,
      "All/RaftTraps.DoNotCloseWithGuards/LeadershipLostWhileCommandsWait"},

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
@@ -25,7 +26,18 @@ std::uint64_t KnownMissingValues(const model::ShardVerdict* verdict, NodeId node
   return found->missing == 0 ? std::numeric_limits<std::uint64_t>::max() : found->missing;
 }
 
+bool IsBehind(const fitness::JudgedShard& shard, NodeId node) {
+  const fitness::JudgedCopy* copy = shard.Find(node);
+  return copy != nullptr &&
+         copy->conditions.HasAny({fitness::Condition::kBehind, fitness::Condition::kJoining});
+}
+
 }  // namespace
+
+bool IsDonorBehind(const model::Cluster& cluster, const CensusReport& census, ShardId shard,
+                   NodeId donor) {
+  return IsBehind(fitness::Judge(fitness::Evidence{census, cluster}).OfShard(shard), donor);
+}
 
 NodeId BestDonor(const model::Cluster& cluster, const CensusReport& census, ShardId shard,
                  NodeId source) {
@@ -39,15 +51,17 @@ NodeId BestDonor(const model::Cluster& cluster, const CensusReport& census, Shar
   }
   NodeId best = source;
   const fitness::Judge judge(fitness::Evidence{census, cluster});
-  for (const fitness::JudgedCopy& copy : judge.OfShard(listed).copies) {
+  const fitness::JudgedShard judged = judge.OfShard(listed);
+  const auto flaws_of = [&](NodeId node) {
+    return std::pair(IsBehind(judged, node), KnownMissingValues(verdict, node));
+  };
+  for (const fitness::JudgedCopy& copy : judged.copies) {
     const NodeId node = copy.id();
     const std::optional<std::uint64_t> bytes = census.BytesOf(node, shard);
     if (!bytes || !IsFit(copy.conditions, fitness::Purpose::kSource)) continue;
     const std::uint64_t to_beat = census.BytesOf(best, shard).value_or(*bytes);
     const bool is_larger = *bytes > to_beat + std::max(to_beat / kLargerByOneIn, kLargerByBytes);
-    const std::uint64_t gap = KnownMissingValues(verdict, node);
-    if (gap < KnownMissingValues(verdict, best) ||
-        (gap == KnownMissingValues(verdict, best) && is_larger))
+    if (flaws_of(node) < flaws_of(best) || (flaws_of(node) == flaws_of(best) && is_larger))
       best = node;
   }
   return best;

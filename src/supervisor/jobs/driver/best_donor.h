@@ -11,10 +11,14 @@
 namespace almanac::supervisor {
 
 /// Returns `source`, unless another owner that is fit as a source has a better copy: one that
-/// verification has not found incomplete, or that lacks fewer values. If verification does not
-/// decide, a copy with a much larger listed size is preferred. `census` supplies the sizes, and may
-/// be older than `cluster`.
+/// is not behind, or else one that verification has not found incomplete, or that lacks fewer
+/// values. If verification does not decide, a copy with a much larger listed size is preferred.
+/// `census` supplies the sizes, and may be older than `cluster`.
 [[nodiscard]] NodeId BestDonor(const model::Cluster& cluster, const CensusReport& census,
                                ShardId shard, NodeId source);
+
+/// Whether that owner's copy still lacks points that handoff or a job will bring.
+[[nodiscard]] bool IsDonorBehind(const model::Cluster& cluster, const CensusReport& census,
+                                 ShardId shard, NodeId donor);
 
 }  // namespace almanac::supervisor

@@ -186,8 +186,18 @@ ShardObservation ShardIo::UseCopies(const Request& request, Freshness& freshness
   switch (request.operation.kind) {
     case OperationKind::kUpload:
       return Upload(request);
-    case OperationKind::kMerge:
-      return Merge(request, freshness.landed_by);
+    case OperationKind::kMerge: {
+      const auto is_behind = [&] {
+        return request.operation.mode == copies::Mode::kTail && env_.census &&
+               IsDonorBehind(*env_.store.cluster(), *env_.census(), request.at.task().shard,
+                             request.node.id);
+      };
+      // The donor can catch up during the merge, or the census can notice its absence only then.
+      const bool was_behind = is_behind();
+      ShardObservation seen = Merge(request, freshness.landed_by);
+      seen.is_donor_behind = was_behind || is_behind();
+      return seen;
+    }
     case OperationKind::kProbe:
       return Probe(request, freshness);
     case OperationKind::kConfirm:

@@ -254,6 +254,7 @@ bool StepReplay::IsUploadSound(const ShardObservation* check) {
 // step never waits or retries; CatchUp() repeats whatever fails here.
 void StepReplay::Admit() {
   bool is_merged = false;
+  bool is_donor_behind = false;
   if (!memory_.is_inherited) {
     if (Ask({Kind::kBarrier}, {Code::kFailed}) == nullptr) return;
     for (const NodeId donor : DonorsWithFirst(memory_.donor)) {
@@ -262,11 +263,12 @@ void StepReplay::Admit() {
               {Code::kUnlisted, Code::kUnflushed, Code::kNodeDown, Code::kFailed});
       if (tail == nullptr) return;
       is_merged = tail->code == Code::kOk;
+      is_donor_behind = is_donor_behind || tail->is_donor_behind;
       if (is_merged) break;
     }
   }
   model::AdvanceTask command = Command(TaskStep::kCatchUp, std::nullopt);
-  command.is_behind = !is_merged && task_.missing_values > 0;
+  command.is_behind = (!is_merged && task_.missing_values > 0) || is_donor_behind;
   action_ = std::move(command);
 }
 

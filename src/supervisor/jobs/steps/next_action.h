@@ -161,6 +161,7 @@ struct ShardObservation {
   Duration window_opens_in{};  ///< kOutOfWindow: set if the start of a shard group is a cause.
   bool may_have_opened_copy = false;  ///< kProbe.
   bool has_touched_target = false;    ///< kUpload.
+  bool is_donor_behind = false;       ///< A tail: the copy that it has read lacks points itself.
 };
 
 /// Why a task waits. Each cause has its own bound.
