@@ -52,7 +52,8 @@ class VerdictDesk {
   /// All that the verdicts depend on: the tally, the metadata, the nodes unfit for any read, and
   /// the unchecked nodes.
   using Inputs =
-      std::tuple<std::shared_ptr<const ShardTally>, MetaIndex, std::set<NodeId>, std::set<NodeId>>;
+      std::tuple<std::shared_ptr<const ShardTally>, MetaIndex,
+                 std::shared_ptr<const model::Observations>, std::set<NodeId>, std::set<NodeId>>;
 
   void Answer();
   void UpdateVerdicts(const CensusReport& report);
