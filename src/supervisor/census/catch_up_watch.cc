@@ -69,7 +69,7 @@ Duration TimeSinceReturn(const model::Absence& record, WallTime now) {
 Duration TimeAlreadyWaited(const model::Absence& record, const model::Absence& sender) {
   const bool has_stayed_away =
       sender.is_away() || (!record.is_away() && sender.returned_at > record.returned_at);
-  if (!has_stayed_away) return {};
+  if (!has_stayed_away || PLANTED(EachRestartWaitsAnew)) return {};
   return std::clamp<Duration>(Duration(ClampedSum(record.left_at, -sender.left_at)), {},
                               kCatchUpMax);
 }
@@ -368,6 +368,7 @@ class CatchUpWatch::Review {
   /// A sender stays silent until it has been read, and is never silent afterwards. So neither a
   /// failed reading nor the sender's return moves the clients.
   std::optional<std::set<ShardId>> FindBacklog(const std::map<NodeId, Account>& accounts) {
+    if (PLANTED(SilentSenderOwesBacklog)) return std::nullopt;
     std::set<ShardId> shards;
     bool awaits_reading = false;
     for (const model::Debt& debt : record_.debts) {

@@ -91,6 +91,10 @@ constexpr Bug kBugs[] = {
      "Absences.LeadersAtRandom"},
     {"BehindDonorIsFresh", "a copy joins unmarked, although its donor is catching up", 0,
      "Absences.LeadersAtRandom"},
+    {"EachRestartWaitsAnew", "each restart waits ten more minutes for a sender that stays off", 0,
+     "Absences.SitesAtRandom"},
+    {"SilentSenderOwesBacklog", "a node with a known backlog is preferred to a complete one", 0,
+     "Absences.SitesAtRandom"},
     // Engine adapter.
     {"PendingForgottenOnStepDown", "a deposed leader does not fail pending requests", 0,
      "All/RaftTraps.DoNotCloseWithGuards/LeadershipLostWhileCommandsWait"},

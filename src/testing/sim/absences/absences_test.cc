@@ -16,6 +16,7 @@
 #include "testing/sim/absences/copy_scenario.h"
 #include "testing/sim/absences/leader_scenario.h"
 #include "testing/sim/absences/scenario.h"
+#include "testing/sim/absences/site_scenario.h"
 
 namespace almanac::testing::sim::absences {
 namespace {
@@ -210,6 +211,14 @@ TEST(Absences, LeadersAtRandom) {
                  "leader kill", "server restart", "job move: done", "job drain: done",
                  "job heal: done", "job rebalance: done", "job repair: done", "task move: done",
                  "task add: done", "an owed copy was judged around an election"});
+}
+
+TEST(Absences, SitesAtRandom) {
+  ExpectReached(
+      RunWorlds(40, [](SimWorld& world, Coverage& own) { SiteScenario(world, own).Run(); }),
+      {"site outage", "a gateway restarts after the wait", "a node restarts after the wait",
+       "a gateway restarts during the wait", "a node restarts during the wait",
+       "a backlog was judged beside a dead host", "a complete node was judged after the wait"});
 }
 
 TEST(Absences, DeletesAtRandom) {
