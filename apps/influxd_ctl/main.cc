@@ -10,8 +10,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include <semaphore.h>
 #include <sys/ioctl.h>
 #include <termios.h>
 #include <unistd.h>
@@ -21,6 +23,7 @@
 #include "base/journal.h"
 #include "base/log.h"
 #include "base/os/posix_file_system.h"
+#include "base/os/thread.h"
 #include "ctl/output/live_line.h"
 #include "ctl/output/terminal_text.h"
 #include "ctl/output/wrapped_text.h"
@@ -153,6 +156,64 @@ class ExitSignals {
   }
 };
 
+/// While it lives, a thread runs a handler after each SIGTSTP. Only one may exist at a time.
+class SuspendSignal {
+ public:
+  explicit SuspendSignal(almanac::ctl::Environment::SuspendHandler handler)
+      : thread_("suspend", [this, handler = std::move(handler)] {
+          while (!has_ended_) {
+            if (::sem_wait(&Wakeups()) == 0 && IsRequested()) handler(Suspend);
+          }
+        }) {
+    if (previous_ == SIG_IGN) std::signal(SIGTSTP, SIG_IGN);
+    std::signal(SIGCONT, [](int) { IsRequested() = false; });
+  }
+  ~SuspendSignal() {
+    has_ended_ = true;
+    ::sem_post(&Wakeups());
+    thread_.Join();
+    std::signal(SIGTSTP, previous_);
+    if (IsRequested().exchange(false)) std::raise(SIGTSTP);
+  }
+  SuspendSignal(const SuspendSignal&) = delete;
+  SuspendSignal& operator=(const SuspendSignal&) = delete;
+
+ private:
+  using SignalHandler = void (*)(int);
+
+  static sem_t& Wakeups() {
+    static sem_t wakeups;
+    return wakeups;
+  }
+  /// SIGCONT takes the request back: a shell can send it early, if a pipeline or sudo has stopped.
+  static std::atomic<bool>& IsRequested() {
+    static constinit std::atomic<bool> is_requested{false};
+    return is_requested;
+  }
+  static SignalHandler Install() {
+    ::sem_init(&Wakeups(), 0, 0);
+    return std::signal(SIGTSTP, Request);
+  }
+  static void Request(int /*signal*/) {
+    IsRequested() = true;
+    ::sem_post(&Wakeups());
+  }
+  static void Suspend() {
+    if (!IsRequested().exchange(false)) return;
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGTSTP);
+    std::signal(SIGTSTP, SIG_DFL);
+    ::pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
+    std::raise(SIGTSTP);
+    std::signal(SIGTSTP, Request);
+  }
+
+  const SignalHandler previous_ = Install();
+  std::atomic<bool> has_ended_{false};
+  almanac::Thread thread_;
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -194,6 +255,8 @@ int main(int argc, char** argv) {
       .live_line = live_line,
       .is_out_terminal = is_out_terminal,
       .set_interrupt_text = SetInterruptText,
+      .on_suspend =
+          [](auto handler) { return std::make_shared<SuspendSignal>(std::move(handler)); },
   };
   return almanac::ctl::Run(std::vector<std::string>(argv + (argc > 0 ? 1 : 0), argv + argc),
                            environment);

@@ -10,6 +10,7 @@
 #include <array>
 #include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <ostream>
@@ -94,6 +95,10 @@ struct Environment {
   bool is_out_terminal = false;
   /// Sets what a signal that ends the program prints on `err`; null: nothing can be printed.
   void (*set_interrupt_text)(const std::string& text) = nullptr;
+  /// While the result lives, Ctrl-Z calls `handler` on another thread. Its argument suspends the
+  /// program, and returns when the program continues. Null: the program is never suspended.
+  using SuspendHandler = std::function<void(const std::function<void()>& suspend)>;
+  std::function<std::shared_ptr<void>(SuspendHandler handler)> on_suspend = nullptr;
 
   [[nodiscard]] std::optional<std::string> Variable(const std::string& name) const {
     return variable ? variable(name) : std::nullopt;

@@ -16,6 +16,7 @@
 #include "base/os/waiting.h"
 #include "datanode/backup_response.h"
 #include "datanode/shard_stream.h"
+#include "datanode/upload_interrupter.h"
 #include "tsm/file_reader.h"
 
 namespace almanac::datanode {
@@ -222,6 +223,7 @@ Result<FileTally> Transfer(const Client& client, const std::string& address, con
   const auto request_end = [&end] { end.request_stop(); };
   const std::stop_callback on_stop(client.stop(), request_end);
   const std::stop_callback on_cut(cut.get_token(), request_end);
+  auto lease = guard.interrupter != nullptr ? guard.interrupter->BeginUpload(cut) : nullptr;
 
   auto connection =
       client.With(end.get_token()).Send(address, UploadRequest(shard.id) + Markers(shard));
@@ -238,11 +240,14 @@ Result<FileTally> Transfer(const Client& client, const std::string& address, con
   }
   const auto abandon = [&] {
     connection->reset();
+    lease = nullptr;
     if (!client.stop().stop_requested()) AwaitEnabled(client, address, shard.id);
   };
+  if (sent) lease = nullptr;
   if (cut.stop_requested() && !client.stop().stop_requested()) {
     const bool is_silent = cause == CutCause::kSilence;
     if (!is_silent) abandon();
+    if (cause == CutCause::kNone) return Fail(ErrorCode::kClosed, "the upload was interrupted");
     return Fail(is_silent ? ErrorCode::kTimeout : ErrorCode::kExhausted,
                 "the upload of shard " + std::to_string(shard.id.value()) +
                     " was cut, because data node " + address +

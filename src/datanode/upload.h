@@ -20,6 +20,8 @@
 
 namespace almanac::datanode {
 
+class UploadInterrupter;
+
 /// Takes the files of one upload. A node ignores tombstone files, so apply them first.
 class UploadWriter {
  public:
@@ -35,12 +37,14 @@ class UploadWriter {
 
 /// If a node creates or deletes any shard during an upload, all its writes wait for the upload. A
 /// probe detects that, and aborts the upload. A node that is only slow or paused is not affected.
+/// The probes also show the node's gateway that the sender is running (gateway/upload_watch.h).
 struct UploadGuard {
   Duration probe_interval = std::chrono::milliseconds(500);
   Duration stall_max = std::chrono::seconds(2);
   /// From this size on, a listing confirms the upload. A smaller one is streamed back, because the
   /// cost of a listing grows with the node's shards.
   std::uint64_t listed_bytes = 1 << 20;
+  UploadInterrupter* interrupter = nullptr;  ///< If set, it can cut the upload too.
 };
 
 /// How often the guard may cut the uploads of one copy before the caller gives up. A cut is no
@@ -62,6 +66,7 @@ enum class EmptyCopy : std::uint8_t { kRefuse, kFill };
 ///   kPrecondition    the node did not create the shard or take the files in, as on a full disk
 ///   kExhausted       the guard cut the upload, because the node's writes stalled
 ///   kTimeout         also: the upload was cut, because the node froze
+///   kClosed          also: the guard's interrupter cut the upload
 [[nodiscard]] Status UploadShard(const Client& client, const std::string& address,
                                  const ShardPath& shard,
                                  const std::function<Status(UploadWriter&)>& send,

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(gateway
   SOURCES channel.cc connection.cc conversation.cc down_watch.cc gateway.cc node_watch.cc refusal_link.cc rules.cc setup.cc
-          shared_state.cc silence_probe.cc verdict_poller.cc
+          shared_state.cc silence_probe.cc upload_watch.cc verdict_poller.cc
   DEPS almanac_http_client almanac_server_config almanac_tls
   PRIVATE_DEPS almanac_credentials almanac_http_json almanac_wire)
 almanac_test(gateway_rules_test PROGRAM gateway_tests
-  SOURCES conversation_test.cc DEPS almanac_gateway almanac_testing)
+  SOURCES conversation_test.cc upload_watch_test.cc DEPS almanac_gateway almanac_testing)

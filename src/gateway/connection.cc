@@ -60,12 +60,14 @@ bool Connection::Advance() {
   MoveBytes();
   if (std::exchange(has_ticked_, false)) {
     conversation_.ReleaseSlowStream();
+    conversation_.TickUpload();
     MoveBytes();
   }
   if (has_failed_ || asker_.is_broken() || Finish()) return false;
   asker_.Wait();
   if (node_) node_->Wait();
-  if (conversation_.awaits_points() && !conversation_.has_bytes_for_asker()) AwaitTick();
+  if (conversation_.awaits_points() && !conversation_.has_bytes_for_asker()) AwaitTick(kStreamTick);
+  if (conversation_.awaits_upload()) AwaitTick(kUploadTick);
   return true;
 }
 
@@ -76,15 +78,14 @@ void Connection::MoveBytes() {
   }
 }
 
-void Connection::AwaitTick() {
+void Connection::AwaitTick(Duration period) {
   if (tick_timer_) return;
-  tick_timer_ =
-      env_.loop.RunAt(env_.loop.clock().Now() + kStreamTick, [this, on_ready = on_ready_] {
-        tick_timer_.reset();
-        has_ticked_ = true;
-        if (node_) node_->TakeBatch();
-        on_ready();
-      });
+  tick_timer_ = env_.loop.RunAt(env_.loop.clock().Now() + period, [this, on_ready = on_ready_] {
+    tick_timer_.reset();
+    has_ticked_ = true;
+    if (node_) node_->TakeBatch();
+    on_ready();
+  });
 }
 
 std::span<char> Connection::ReadBuffer() const {

@@ -39,7 +39,7 @@ class Connection {
 
  private:
   void MoveBytes();
-  void AwaitTick();
+  void AwaitTick(Duration period);
   /// These two return whether they have made progress.
   [[nodiscard]] bool ServeAsker();
   [[nodiscard]] bool ServeNode();

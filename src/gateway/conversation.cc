@@ -38,6 +38,7 @@ void Conversation::FromAsker(std::string_view bytes) {
       TakeRequest(&bytes);
     } else if (phase_ < Phase::kRequest) {
       if (phase_ == Phase::kHttp) awaits_status_line_ = true;
+      upload_.Add(bytes);
       return ToNode().Append(bytes);
     } else {
       early_ += std::exchange(bytes, {});
@@ -48,6 +49,7 @@ void Conversation::FromAsker(std::string_view bytes) {
 void Conversation::Begin(std::string_view* bytes) {
   if (bytes->front() == kHeaderByte) {
     phase_ = Phase::kRequest;
+    upload_.Add(bytes->substr(0, 1));
     return to_node_.Append(TakeFront(bytes, 1));
   }
   phase_ = bytes->front() == 'G' ? Phase::kHttp : Phase::kRelay;
@@ -91,6 +93,7 @@ bool Conversation::TakeRecord(std::string_view* bytes, ByteQueue* onward) {
 
 void Conversation::TakeRequest(std::string_view* bytes) {
   if (message_.empty()) request_type_ = static_cast<std::uint8_t>(bytes->front());
+  if (message_.empty() && IsStallProbe(*bytes)) ++shared_.stall_probes;
   const Handling handling = HandlingOf(request_type_);
   if (handling == Handling::kRelay) {
     phase_ = Phase::kRelay;
@@ -217,6 +220,10 @@ void Conversation::TakePoints(std::string_view bytes) {
 
 void Conversation::ReleaseSlowStream() {
   if (request_.notices_cut && points_.has_points()) holds_back_ = false;
+}
+
+void Conversation::TickUpload() {
+  if (upload_.Tick(wants_asker(), shared_.stall_probes)) Refuse(Refusal::kSilentUpload);
 }
 
 void Conversation::TakeProof(std::string_view* bytes) {

@@ -19,6 +19,7 @@
 #include "gateway/byte_queue.h"
 #include "gateway/rules.h"
 #include "gateway/shared_state.h"
+#include "gateway/upload_watch.h"
 
 namespace almanac::gateway {
 
@@ -49,6 +50,8 @@ class Conversation {
   /// Stops holding back a stream that has points, if the asker would notice a later cut. The asker
   /// can neither kill nor limit a query while it waits for the head of a reply.
   void ReleaseSlowStream();
+  /// Call it every kUploadTick while awaits_upload(). It ends an upload whose sender has gone.
+  void TickUpload();
 
   [[nodiscard]] bool wants_asker() const;
   [[nodiscard]] bool wants_node() const;
@@ -61,6 +64,7 @@ class Conversation {
     return phase_ >= Phase::kReply && !awaits_proof() && InspectsReply() &&
            request_.kind != ReadKind::kMapType;
   }
+  [[nodiscard]] bool awaits_upload() const { return upload_.is_unfinished(); }
   [[nodiscard]] bool awaits_proof() const { return phase_ == Phase::kProof; }
   /// Whether a reset must wait until the asker has received the bytes that were sent before it.
   [[nodiscard]] bool must_deliver() const { return points_.is_flux() && !holds_back_; }
@@ -120,6 +124,7 @@ class Conversation {
   bool was_behind_ = false;  ///< When `request_` was sent.
   std::string start_;        ///< Of the node, at that time.
   PointStream points_;
+  UploadWatch upload_;
 
   bool has_served_ = false;
   bool needs_header_byte_ = false;

@@ -119,6 +119,9 @@ void Gateway::LogRefusal(const Conversation& conversation) {
     lines_in_second_ = 0;
   }
   if (++lines_in_second_ > kRefusalLinesPerSecond) return;
+  if (refusal == Refusal::kSilentUpload) {
+    return log::Warn("Ended an upload, because its sender is silent");
+  }
   log::Warn("Refused a read", {{"reason", Name(*refusal)}, {"error", conversation.node_error()}});
 }
 

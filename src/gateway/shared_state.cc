@@ -5,8 +5,9 @@
 namespace almanac::gateway {
 
 std::string_view Name(Refusal refusal) {
-  constexpr auto kNames = std::to_array<std::string_view>(
-      {"behind", "unsigned", "node-error", "cut", "malformed", "too-large", "overloaded"});
+  constexpr auto kNames =
+      std::to_array<std::string_view>({"behind", "unsigned", "node-error", "cut", "malformed",
+                                       "too-large", "overloaded", "silent-upload"});
   return kNames.at(static_cast<std::size_t>(refusal));
 }
 

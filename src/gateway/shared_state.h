@@ -28,6 +28,7 @@ enum class Refusal : std::uint8_t {
   kMalformed,
   kTooLarge,
   kOverloaded,
+  kSilentUpload,
 };
 [[nodiscard]] std::string_view Name(Refusal refusal);
 
@@ -45,12 +46,13 @@ struct SharedState {
   /// Counts the node's TLS handshakes and the ends of its held streams. The gateway reads both
   /// without delay, so each shows that the node is running. Other bytes can wait in a socket.
   std::uint64_t signs_of_life = 0;
+  std::uint64_t stall_probes = 0;  ///< See upload_watch.h.
 
   std::size_t connections = 0;
   std::uint64_t reads = 0;
   std::uint64_t mended = 0;
   std::uint64_t released_early = 0;
-  std::array<std::uint64_t, static_cast<std::size_t>(Refusal::kOverloaded) + 1> refusals{};
+  std::array<std::uint64_t, static_cast<std::size_t>(Refusal::kSilentUpload) + 1> refusals{};
 
   std::uint64_t probes = 0;
   std::uint64_t address_refusals = 0;

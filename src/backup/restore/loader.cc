@@ -29,11 +29,13 @@ constexpr std::chrono::seconds kLoadHoldMargin{3};
 class ShardLoad {
  public:
   ShardLoad(const datanode::Client& client, Store& store, const ShardFileOptions& options,
-            std::vector<ShardToLoad>& shards, std::vector<SkippedCopy>* skipped)
+            std::vector<ShardToLoad>& shards, std::vector<SkippedCopy>* skipped,
+            datanode::UploadInterrupter& interrupter)
       : client_(client.With(stop_.get_token())),
         store_(store),
         options_(options),
         shards_(shards),
+        guard_{.interrupter = &interrupter},
         skipped_(skipped) {
     for (const ShardToLoad& shard : shards) {
       for (const std::string& owner : shard.owners) is_busy_[owner] = false;
@@ -169,12 +171,13 @@ class ShardLoad {
     unsigned cuts = 0;
     for (int attempt = 1;; ++attempt) {
       Status uploaded = listed.and_then([&] { return Remove(node, path.id); }).and_then([&] {
-        return datanode::UploadShard(client_, node, path, send);
+        return datanode::UploadShard(client_, node, path, send, guard_);
       });
       if (uploaded || stop_.stop_requested() || has_hung(uploaded)) return uploaded;
-      const bool is_last = uploaded.error().code == ErrorCode::kExhausted
+      const ErrorCode code = uploaded.error().code;
+      const bool is_last = code == ErrorCode::kExhausted
                                ? ++cuts == datanode::kCutUploadsMax
-                               : ++failures == kLoadAttempts;
+                               : code != ErrorCode::kClosed && ++failures == kLoadAttempts;
       if (!is_last) {
         std::unique_lock lock(mutex_);
         static_cast<void>(changed_.WaitUntil(
@@ -203,6 +206,7 @@ class ShardLoad {
   Store& store_;
   const ShardFileOptions& options_;
   std::vector<ShardToLoad>& shards_;
+  const datanode::UploadGuard guard_;
 
   std::mutex mutex_;  ///< Guards the rest.
   std::vector<SkippedCopy>* const skipped_;
@@ -219,8 +223,8 @@ class ShardLoad {
 
 Status LoadShards(const datanode::Client& client, Store& store, const ShardFileOptions& options,
                   std::vector<ShardToLoad>& shards, const LoadSupervisor& supervise,
-                  std::vector<SkippedCopy>* skipped) {
-  return ShardLoad(client, store, options, shards, skipped).Run(supervise);
+                  std::vector<SkippedCopy>* skipped, datanode::UploadInterrupter& interrupter) {
+  return ShardLoad(client, store, options, shards, skipped, interrupter).Run(supervise);
 }
 
 }  // namespace almanac::backup

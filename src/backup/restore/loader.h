@@ -18,6 +18,7 @@
 #include "backup/shard_files.h"
 #include "backup/store/store.h"
 #include "datanode/client.h"
+#include "datanode/upload_interrupter.h"
 
 namespace almanac::backup {
 
@@ -55,9 +56,10 @@ using LoadSupervisor = std::function<Result<Deadline>(const LoadProgress&)>;
 /// the first copy that fails repeatedly, and at once if a node hangs. The error is kCorrupt only
 /// for a damaged archive, and kPrecondition if a node refuses a copy. If `skipped` is not null, two
 /// failures are added to it and do not stop the load: an unusable archive, and a copy that a node
-/// has refused and removed.
+/// has refused and removed. An upload that `interrupter` cuts is repeated, without a limit.
 [[nodiscard]] Status LoadShards(const datanode::Client& client, Store& store,
                                 const ShardFileOptions& options, std::vector<ShardToLoad>& shards,
-                                const LoadSupervisor& supervise, std::vector<SkippedCopy>* skipped);
+                                const LoadSupervisor& supervise, std::vector<SkippedCopy>* skipped,
+                                datanode::UploadInterrupter& interrupter);
 
 }  // namespace almanac::backup

@@ -3,6 +3,7 @@
 #include "ctl/restore/points_restore.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <set>
 #include <utility>
@@ -313,6 +314,10 @@ class PointsRestoreRun {
     }
     CommandResult held;
     ProgressReport report(invocation_, {});
+    const Environment& environment = invocation_.environment();
+    datanode::UploadInterrupter interrupter(environment.clock);
+    const auto suspend = std::bind_front(&datanode::UploadInterrupter::Suspend, &interrupter);
+    const auto intercepted = environment.on_suspend ? environment.on_suspend(suspend) : nullptr;
     const Status loaded = backup::LoadShards(
         client_, *saved_.store, options_, shards,
         [&](const backup::LoadProgress& progress) -> Result<Deadline> {
@@ -321,7 +326,7 @@ class PointsRestoreRun {
           if (!held) return Fail(ErrorCode::kClosed, "");
           return meta_.held_until();
         },
-        skips_errors_ ? &skipped_ : nullptr);
+        skips_errors_ ? &skipped_ : nullptr, interrupter);
     if (!held || loaded) return held;
     is_damaged_ = loaded.error().code == ErrorCode::kCorrupt;
     is_refused_ = loaded.error().code == ErrorCode::kPrecondition;

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "server/health/drain_advice.h"
+#include "server/health/node_reasons.h"
 
 namespace almanac::server {
 namespace {
@@ -174,6 +175,9 @@ void Reword(const supervisor::CensusReport& census, Cause* cause) {
   if (kind != nullptr && !kind->of_several.empty() && fault.nodes.size() > 1) {
     fault.text = NameSeveral(fault, *kind, census);
     if (!kind->advice_for_several.empty()) fault.advice = kind->advice_for_several;
+    if (fault.code == "data-node-hung") {
+      fault.advice.insert(0, AdviceOnOpenUploads(*census.cluster, fault.nodes));
+    }
     // Advise one heal for all nodes: a second heal would refuse the shards of the first.
     if (fault.code == "data-node-down" && !fault.commands.empty()) {
       fault.commands = {"influxd-ctl heal"};

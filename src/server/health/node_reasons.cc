@@ -13,8 +13,10 @@
 #include <set>
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
+#include "model/backups/restores.h"
 #include "model/conditions/disks.h"
 #include "model/conditions/observations.h"
+#include "model/jobs/shard_jobs.h"
 #include "server/health/capacity_reason.h"
 #include "server/health/catch_up_reason.h"
 #include "server/health/losses.h"
@@ -68,12 +70,13 @@ HealthReason HungNodeReason(const supervisor::CensusReport& census,
   if (hides_points) {
     text += "; no other replica responds for " + FormatCount(stranded->second, "shard");
   }
-  return {.code = "data-node-hung",
-          .text = std::move(text),
-          .advice =
-              "restart it, and kill it if it does not stop; a DELETE can deadlock a data node, "
-              "so repeat one that did not return; otherwise check its disk",
-          .hides_points = hides_points};
+  return {
+      .code = "data-node-hung",
+      .text = std::move(text),
+      .advice = AdviceOnOpenUploads(*census.cluster, {node.node.id}) +
+                "restart it, and kill it if it does not stop; a DELETE can deadlock a data node, "
+                "so repeat one that did not return; otherwise check its disk",
+      .hides_points = hides_points};
 }
 
 /// Returns false if `heal` has nothing to copy from other nodes in place of this down node's
@@ -404,6 +407,39 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
   std::vector<HealthReason> reasons = list.Take();
   if (facts.watches_activity) AddDroppedHandoff(judge, &reasons);
   return reasons;
+}
+
+std::string AdviceOnOpenUploads(const model::Cluster& cluster, const std::vector<NodeId>& hung) {
+  const auto is_hung = [&](NodeId node) { return std::ranges::count(hung, node) > 0; };
+  std::string advice;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+      // A task that is cancelled or has failed still has to delete its upload.
+      const bool may_upload =
+          (task.step == model::TaskStep::kCopy && task.wait == model::TaskWait::kNone) ||
+          task.step == model::TaskStep::kDiscard;
+      if (advice.empty() && may_upload && is_hung(task.destination)) {
+        advice = "job " + std::to_string(job->id.value()) +
+                 " has an open copy task there, so the node may only be waiting for an upload from "
+                 "a former leader: kill that server if it is frozen, or wait three minutes if its "
+                 "host is off; ";
+      }
+      return !advice.empty();
+    });
+  }
+  for (const model::OpenRestore& restore : model::RestoresOf(cluster).open) {
+    bool loads = false;
+    model::ForEachRestoredShard(restore.plan->databases,
+                                [&](const auto&, const auto&, const auto& shard) {
+                                  loads = loads || std::ranges::any_of(shard.owners, is_hung);
+                                });
+    if (!loads) continue;
+    advice += "restore " + std::to_string(restore.id) +
+              " is open there, so the node may only be waiting for its upload: continue or kill "
+              "`influxd-ctl restore` if it is stopped, or wait three minutes if its host is off; ";
+    break;
+  }
+  return advice.empty() ? advice : advice + "otherwise ";
 }
 
 }  // namespace almanac::server

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <vector>
 
 #include "server/health/cluster_status.h"
@@ -18,5 +19,10 @@ namespace almanac::server {
 inline constexpr std::size_t kNodeReasonsMax = 5;
 
 [[nodiscard]] std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts);
+
+/// The start of the advice for hung nodes, if a job or a restore may be uploading to one of them.
+/// Otherwise it is empty.
+[[nodiscard]] std::string AdviceOnOpenUploads(const model::Cluster& cluster,
+                                              const std::vector<NodeId>& hung);
 
 }  // namespace almanac::server

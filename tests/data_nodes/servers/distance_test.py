@@ -9,13 +9,17 @@ import unittest
 import scenario
 import site_kit
 import status_kit
-from job_kit import DATABASE, lines
+from job_kit import DATABASE, bulk, lines
 from scenario import pc
 from site_kit import EAST, THIRD, WEST, Link
 
 #: The connections to the HTTP port of data nodes, and the bytes from it.
 COUNTERS = """table ip statistics {
   chain input { type filter hook input priority 0; tcp sport 8086 tcp flags syn counter; tcp sport 8086 counter; }
+}"""
+#: Three in a hundred of the packets from an address.
+LOSS = """table ip loss {
+  chain input { type filter hook input priority 0; ip saddr %s numgen random mod 100 < 3 drop; }
 }"""
 
 
@@ -109,6 +113,27 @@ class Costs(unittest.TestCase):
         ended = cluster.nodes[0].get_json(job)
         self.assertEqual(ended["state"], "done", ended)
         self.assertEqual((source.shards(), heir.count(DATABASE)), ({}, 400))
+
+
+class Uploads(unittest.TestCase):
+    def test_a_gateway_lets_a_long_upload_cross_a_link_that_loses_packets(self):
+        if not scenario.GATEWAYS:
+            self.skipTest("it needs --gateways")
+        cluster = self.enterContext(site_kit.Cluster([EAST], [EAST, THIRD], {"verify-interval": "0s"}))
+        source, destination = cluster.data
+        cluster.form().add(source)
+        cluster.create_database(DATABASE, 1)
+        source.write(DATABASE, bulk() + lines(range(100)))
+        cluster.add(destination)
+        cluster.let_the_leader_see()
+        cluster.spread_out(to_third=Link(120, 0.4))   # The upload takes 40 s or more.
+        subprocess.run([*cluster.network.prefix(cluster.place_of(destination)), "nft", "-f", "-"],
+                       input=LOSS % cluster.nodes[0].hostname, text=True, check=True)
+        job = f"/jobs?id={cluster.answer('move-shard', source.tcp, destination.tcp, '1', '-y')['job']}"
+        pc.wait_for("the copy joins", lambda: cluster.nodes[0].get_json(job)["tasks"][0]["step"] == "catch-up"
+                    or cluster.nodes[0].get_json(job)["finished"], 400, 0.1)
+        self.assertEqual((destination.gateway.refusals("silent-upload"), destination.count(DATABASE)), (0, 100))
+        self.assertIn(destination, cluster.shards(DATABASE)[1])
 
 
 if __name__ == "__main__":
