@@ -27,6 +27,7 @@ import process_cluster as pc  # noqa: E402  # isort: skip
 
 BALANCER = "localhost"
 OUTAGE_SECONDS = 40
+LEADERS_HOST_GOAL_SECONDS = 6.5
 #: The shipped telegraf.conf has the first timeout.
 WRITE_TIMEOUT, QUERY_TIMEOUT = 15, 30
 #: A query must have each point that was acknowledged this long before it began.
@@ -132,11 +133,15 @@ class WithGateways(ThreeHosts):  # type: ignore[misc]
                        for name in NAMES)
         pc.wait_for("the status is OK", is_ok, 400, 2)
 
+    def lead_with_first_server(self) -> str:
+        first = str(json.loads(pc.request("db1:8088", "GET", "/status")[2])["metaAddrs"][0].partition(":")[0])
+        if first != self.leader():
+            self.hosts["db1"].shell(f"influxd-ctl transfer-leader {first}:8091")
+        return first
+
     def measure(self, name: str, fault: Callable[[str], object]) -> None:
         """The worst host suffers the fault: it leads, has a replica, and is the first that the data nodes ask."""
-        victim = json.loads(pc.request("db1:8088", "GET", "/status")[2])["metaAddrs"][0].partition(":")[0]
-        if victim != self.leader():
-            self.hosts["db1"].shell(f"influxd-ctl transfer-leader {victim}:8091")
+        victim = self.lead_with_first_server()
         Client("db1").query(f"CREATE DATABASE {name} WITH REPLICATION 2")
         self.hosts["db1"].shell(f"influxd-ctl placement together -db {name} -on {victim}:8088,{others(victim)[0]}:8088")
         clients = Clients(name)
@@ -187,8 +192,33 @@ class WithGateways(ThreeHosts):  # type: ignore[misc]
     def test_6_restart(self) -> None:
         self.measure("restart", lambda victim: self.hosts[victim].shell("systemctl restart influxdb"))
 
+    def test_7_leaders_host_ten_times(self) -> None:
+        """Each cut comes at another moment of the gateways' requests to the leader, which last five seconds."""
+        waits = []
+        for cut in range(10):
+            victim = self.lead_with_first_server()
+            client, requests = others(victim)[0], list[Request]()
+            time.sleep(10 + cut / 2)
+            with self.unplugged(victim), concurrent.futures.ThreadPoolExecutor(10) as pool:
+                for _ in range(10):
+                    requests.append(Request("create", client, time.monotonic()))
+                    pool.submit(requests[-1].send)
+                    time.sleep(0.2)
+                pool.shutdown()
+                self.cut_power(victim)
+            self.hosts[victim].power_on().wait_booted()
+            self.wait_ok()
+            waits.append(max(each.seconds for each in requests))
+            print(f"\ncut {cut + 1}: CREATE DATABASE took up to {waits[-1]:.1f} s; "
+                  f"{sum(bool(each.fault) for each in requests)} of {len(requests)} failed", flush=True)
+        print(f"the worst of ten cuts: {max(waits):.1f} s; goal {LEADERS_HOST_GOAL_SECONDS} s:",
+              "met" if max(waits) <= LEADERS_HOST_GOAL_SECONDS else "missed")
+
 
 class WithoutGateways(WithGateways):
+    def test_7_leaders_host_ten_times(self) -> None:
+        self.skipTest("without gateways, the statement hangs")
+
     def prepare_gateways(self) -> None:
         for name, host in self.hosts.items():
             if host.attempt("systemctl is-enabled influxd-gateway").returncode == 0:

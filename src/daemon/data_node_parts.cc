@@ -135,6 +135,8 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
            .is_copy_refused = std::bind_front(&supervisor::Adopter::IsRefused, &adopter_),
            .find_wrong_clocks = env.find_wrong_clocks,
            .is_dns_failing = env.is_dns_failing,
+           .send_leader_hint =
+               std::bind_front(&datanode::HttpDataNodeProbe::SendLeaderHint, &probe_),
            .stop = stop_.get_token()}),
       shards_({.store = env.store,
                .rpc = rpc_,

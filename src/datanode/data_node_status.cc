@@ -58,6 +58,15 @@ PingResult HttpDataNodeProbe::Ping(const std::string& address) {
   return {FetchStatus(address, /*needs_own_connection=*/true).map(pong_of)};
 }
 
+void HttpDataNodeProbe::SendLeaderHint(const std::string& address, const std::string& leader) {
+  if (!CheckDataNodeAddress(address)) return;
+  http::ClientRequest request;
+  request.url = scheme_ + "://" + address + "/status";
+  request.deadline = clock_.Now() + kStatusTimeout;
+  request.headers.Add(std::string(wire::kLeaderHintHeader), leader);
+  client_.Send(std::move(request), [](const Result<http::ClientResponse>&) {});
+}
+
 Result<DataNodeStatus> HttpDataNodeProbe::GetStatus(const std::string& address) {
   // The address goes into a URL.
   if (const auto parsed = CheckDataNodeAddress(address); !parsed) {

@@ -51,6 +51,8 @@ class HttpDataNodeProbe final : public DataNodeProbe {
   [[nodiscard]] Result<DataNodeStatus> GetStatus(const std::string& address) override;
   /// Whether anything responds to that request. Unlike GetStatus(), it investigates no failure.
   [[nodiscard]] PingResult Ping(const std::string& address);
+  /// Tells the node's gateway the HTTP address of the leader. It does not wait for the response.
+  void SendLeaderHint(const std::string& address, const std::string& leader);
 
  private:
   [[nodiscard]] Result<http::ClientResponse> FetchStatus(

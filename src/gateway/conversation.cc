@@ -37,7 +37,7 @@ void Conversation::FromAsker(std::string_view bytes) {
     } else if (phase_ == Phase::kRequest) {
       TakeRequest(&bytes);
     } else if (phase_ < Phase::kRequest) {
-      if (phase_ == Phase::kHttp) awaits_status_line_ = true;
+      if (phase_ == Phase::kHttp) TakeHttpRequest(bytes);
       upload_.Add(bytes);
       return ToNode().Append(bytes);
     } else {
@@ -155,6 +155,16 @@ void Conversation::FromNode(std::string_view bytes) {
         return Refuse(Refusal::kMalformed);
     }
   }
+}
+
+void Conversation::TakeHttpRequest(std::string_view bytes) {
+  awaits_status_line_ = true;
+  // The leader writes its request in one piece, and repeats it.
+  const std::string name = "\r\n" + std::string(wire::kLeaderHintHeader) + ": ";
+  const std::size_t at = bytes.find(name);
+  if (at == std::string_view::npos) return;
+  bytes.remove_prefix(at + name.size());
+  shared_.leader_hint = bytes.substr(0, bytes.find('\r'));
 }
 
 void Conversation::TakeHttpResponse(std::string_view bytes) {

@@ -92,6 +92,7 @@ class Conversation {
   void Begin(std::string_view* bytes);
   void TakeRequest(std::string_view* bytes);
   void TakeReply(std::string_view* bytes);
+  void TakeHttpRequest(std::string_view bytes);
   void TakeHttpResponse(std::string_view bytes);
   void TakePoints(std::string_view bytes);
   void TakeProof(std::string_view* bytes);

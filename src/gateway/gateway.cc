@@ -100,6 +100,7 @@ void Gateway::Advance(std::uint64_t id) {
   }
   shared_.connections = connections_.size();
   if (shared_.gate.wait_end()) poller_.Update();
+  if (!shared_.leader_hint.empty()) poller_.FollowHint(std::exchange(shared_.leader_hint, {}));
   if (!options_.tls || shared_.signs_of_life == signs) return;
   const std::uint64_t after = std::exchange(last_woken_id_, last_id_);
   if (after < last_id_) loop_.Post([this, after] { AdvanceAll(after); });

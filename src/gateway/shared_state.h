@@ -46,6 +46,7 @@ struct SharedState {
   /// Counts the node's TLS handshakes and the ends of its held streams. The gateway reads both
   /// without delay, so each shows that the node is running. Other bytes can wait in a socket.
   std::uint64_t signs_of_life = 0;
+  std::string leader_hint{};  ///< From wire::kLeaderHintHeader, until the gateway has acted on it.
   std::uint64_t stall_probes = 0;  ///< See upload_watch.h.
 
   std::size_t connections = 0;

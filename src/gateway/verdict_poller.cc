@@ -24,6 +24,8 @@ constexpr std::chrono::milliseconds kBetweenPollRounds{500};
 constexpr std::chrono::milliseconds kFirstVerdictTimeout{800};
 /// It applies once reads no longer wait, so that a distant or slow leader is heard too.
 constexpr std::chrono::seconds kVerdictTimeout{3};
+/// After a false hint, a hurried round thus reaches the leader before the next hint is followed.
+constexpr std::chrono::seconds kBetweenHints{2};
 constexpr std::size_t kServerListBytesMax = std::size_t{1} << 20U;
 constexpr std::size_t kVerdictBytesMax = std::size_t{8} << 20U;
 
@@ -59,6 +61,17 @@ void VerdictPoller::Update() {
   BeginRound();
 }
 
+void VerdictPoller::FollowHint(const std::string& leader) {
+  const Instant now = env_.clock.Now();
+  const bool is_asked = !servers_.empty() && servers_.back() == leader;
+  if (is_asked || now < next_hint_at_ || std::ranges::count(listed_, leader) == 0) return;
+  next_hint_at_ = now + kBetweenHints;
+  if (!leader_.empty()) lost_leader_ = std::exchange(leader_, "");
+  hinted_ = leader;
+  is_hurried_ = true;
+  BeginRound();
+}
+
 void VerdictPoller::BeginRound() {
   verdict_id_.clear();
   failure_ = "none of the listed meta servers is the leader";
@@ -77,11 +90,12 @@ void VerdictPoller::BeginRound() {
       return PauseRound(*text ? path + " names no meta server; run add-data"
                               : "cannot read the node's meta servers: " + text->error().message);
     }
+    listed_ = servers_;
     std::ranges::reverse(servers_);
     // Its host may be off, and its timeout would then delay the next leader's first verdict.
     const auto lost = std::ranges::find(servers_, lost_leader_);
     if (lost != servers_.end()) std::rotate(servers_.begin(), lost, lost + 1);
-    const auto leader = std::ranges::find(servers_, leader_);
+    const auto leader = std::ranges::find(servers_, leader_.empty() ? hinted_ : leader_);
     if (leader != servers_.end()) std::iter_swap(leader, servers_.end() - 1);
     Ask();
   });
@@ -153,6 +167,7 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
     return servers_.empty() ? PauseRound(failure_) : Ask();
   }
   leader_ = servers_.back();
+  hinted_.clear();
   const Instant now = env_.clock.Now();
   // No request lasts this long, so the response has waited while this host was paused.
   if (now > asked_at + wire::kReadVerdictHold + kVerdictTimeout) return BeginRound();

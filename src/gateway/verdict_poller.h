@@ -43,6 +43,10 @@ class VerdictPoller {
 
   /// Call it when the gate may have changed. It asks at once for a new start, or if reads wait.
   void Update();
+  /// Asks `leader` at once, instead of waiting for a leader whose host may be off. Any caller can
+  /// send a hint, so it ignores a server that the node does not list, and hints that come too
+  /// often.
+  void FollowHint(const std::string& leader);
 
  private:
   /// Reads the node's list of meta servers, and then asks them in turn.
@@ -62,6 +66,9 @@ class VerdictPoller {
   std::vector<std::string> servers_;  ///< Those that this round has yet to try. The last is next.
   std::string leader_;                ///< The server of the last verdict.
   std::string lost_leader_;           ///< The last leader that has failed a request.
+  std::vector<std::string> listed_;   ///< All servers of this round.
+  std::string hinted_;                ///< The server of the last hint, until the next verdict.
+  Instant next_hint_at_ = Instant::min();
   std::string start_;
   std::string verdict_id_;
   std::string failure_;  ///< The most telling one of this round.

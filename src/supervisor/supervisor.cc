@@ -15,7 +15,10 @@ bool WatchesActivity(const server::ShardsConfig& shards) {
 
 Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_time,
                        const SupervisorEffects& effects)
-    : terms_(effects.store, effects.clock),
+    : store_(effects.store),
+      clock_(effects.clock),
+      send_leader_hint_(effects.send_leader_hint),
+      terms_(effects.store, effects.clock),
       job_store_(effects.store, terms_, effects.clock),
       jobs_(config,
             {job_store_, effects.copies, effects.nodes, effects.clock, effects.random,
@@ -72,6 +75,9 @@ void Supervisor::Tick() {
   deletes_.Tick();
   losses_.Tick();
   verdicts_.Tick();
+  if (const auto term = send_leader_hint_ ? terms_.current() : nullptr) {
+    SendLeaderHints(*term, store_, *census_.report(), clock_.Now(), send_leader_hint_);
+  }
   observer_.Tick();
   terms_.Tick();
 }

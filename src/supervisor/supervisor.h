@@ -18,6 +18,7 @@
 #include "store/leader_term.h"
 #include "supervisor/census/census.h"
 #include "supervisor/disks/return_watch.h"
+#include "supervisor/gateways/leader_hints.h"
 #include "supervisor/gateways/verdict_desk.h"
 #include "supervisor/jobs/driver/job_driver.h"
 #include "supervisor/observer.h"
@@ -45,6 +46,7 @@ struct SupervisorEffects {
   std::function<bool(ShardId, NodeId)> is_copy_refused = nullptr;
   std::function<std::map<NodeId, Duration>()> find_wrong_clocks = nullptr;
   DnsCheck is_dns_failing = nullptr;
+  SendLeaderHint send_leader_hint = nullptr;
   std::stop_token stop{};  ///< Interrupts the calls to data nodes.
 };
 
@@ -74,6 +76,9 @@ class Supervisor {
  private:
   void PublishFirstReport();
 
+  const store::Store& store_;
+  const Clock& clock_;
+  const SendLeaderHint send_leader_hint_;
   store::TermWatch terms_;
   ReplicatedJobStore job_store_;
   JobDriver jobs_;
