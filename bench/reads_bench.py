@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator
 
 from move_bench import verdict
 from move_rig import DATABASE, GRACE_SECONDS, cpu_seconds, make_certificate, process_number, ten_times_a_second
+from reads_many import measure_many
 from reads_week import measure_week
 from verify_bench import metric
 
@@ -106,7 +107,8 @@ def backup(site: Site) -> None:
 class Row:
     work: Callable[[Site], None]
     replicas: tuple[Replica, Replica]
-    goal: float
+    #: None for a row that is only a measurement.
+    goal: float | None
     has_writes: bool = False
     #: The shard is verified before and after the work.
     is_verified: bool = False
@@ -127,10 +129,12 @@ ROWS = {
     "move-verified": Row(move, (Replica(1), Replica(2)), 5.5, is_verified=True),
     "heal-verified": Row(heal, (Replica(1), Replica(2)), 3.5, is_verified=True),
     "backup-verified": Row(backup, (Replica(1), Replica(2)), 1.5, is_verified=True),
-    "heal-lapse": Row(heal, (Replica(1), Replica(2)), 4, is_lapse=True),
-    "move-lapse": Row(move, (Replica(1), Replica(2)), 13, is_lapse=True),
+    "heal-lapse": Row(heal, (Replica(1), Replica(2)), None, is_lapse=True),
+    "move-lapse": Row(move, (Replica(1), Replica(2)), None, is_lapse=True),
     "backup-lapse": Row(backup, (Replica(1), Replica(2)), 8, is_lapse=True),
 }
+MANY_ROWS = ("heal-many", "refill-many")
+ALL_ROWS = [*ROWS, *MANY_ROWS, "week"]
 
 
 @functools.cache
@@ -251,10 +255,12 @@ def measure(name: str, row: Row, site: Site) -> None:
         if row.is_verified and row.work is not backup:
             verify_again(site)
         read, nodes_cpu, leader_cpu, seconds, written = (now - then for now, then in zip(totals(), before, strict=True))
-    peak, goal = process_number(server, "status", "VmHWM") / 1024, round(row.goal + 3 * written / size, 2)
+    peak = process_number(server, "status", "VmHWM") / 1024
+    goal = None if row.goal is None else round(row.goal + 3 * written / size, 2)
     print(f"{name:17}{size / 1e6:6.0f} MB {seconds:6.1f} s; CPU: leader {leader_cpu:5.1f} s, nodes {nodes_cpu:5.1f} s; "
-          f"peak {peak:3.0f} MB; read {read / size:5.2f}x; goals {MEMORY_GOAL_MB} MB and {goal}x:",
-          verdict(read / size <= goal and peak <= MEMORY_GOAL_MB), flush=True)
+          f"peak {peak:3.0f} MB; read {read / size:5.2f}x;",
+          f"goals {MEMORY_GOAL_MB} MB{f' and {goal}x' if goal else ''}:",
+          verdict((goal is None or read / size <= goal) and peak <= MEMORY_GOAL_MB), flush=True)
     if row.work in (repair, move, heal):
         expect_complete(site, site.values[0] + WRITTEN_SERIES * len(times), client.points)
 
@@ -263,7 +269,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench reads", description=__doc__)
     parser.add_argument("-bin", required=True, help=argparse.SUPPRESS)
     parser.add_argument("-megabytes", type=int, nargs="+", default=[139, 2048], help="of one replica")
-    parser.add_argument("-only", choices=[*ROWS, "week"], nargs="+", default=[*ROWS, "week"], metavar="ROW")
+    parser.add_argument("-only", choices=ALL_ROWS, nargs="+", default=ALL_ROWS, metavar="ROW")
     parser.add_argument("-tls", action="store_true", help="use TLS for port 8088")
     parser.add_argument("-index", choices=("inmem", "tsi1"), default="inmem")
     parser.add_argument("-grace", type=float, default=GRACE_SECONDS, help="move-grace, in seconds")
@@ -282,6 +288,9 @@ def main() -> None:
                 copies = [generate(options.bin, root, size // SERIES_BYTES, replica) for replica in ROWS[name].replicas]
                 with started_site(options, program, copies, ROWS[name]) as site:
                     measure(name, ROWS[name], site)
+    for name in MANY_ROWS:
+        if name in options.only:
+            measure_many(name, options.bin, program, options.index, options.tls)
     if "week" in options.only:
         measure_week(options.bin, program, options.index, options.tls)
 

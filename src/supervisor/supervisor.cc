@@ -48,7 +48,8 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
                            return census_.RefreshActivity(not_before,
                                                           is_urgent ? kAtOnce : kSparing);
                          },
-                         [this](Instant since) { return deletes_.FindDeleting(since); }}),
+                         [this](Instant since) { return deletes_.FindDeleting(since); },
+                         [this] { return jobs_.ShardsToVerify(); }}),
       losses_(config.auto_refill, {job_store_, census_, effects.nodes, effects.disks, effects.clock,
                                    effects.random, effects.stop}),
       verdicts_(effects.store, census_, effects.clock),

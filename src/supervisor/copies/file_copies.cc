@@ -12,6 +12,7 @@
 #include "supervisor/copies/index_check.h"
 #include "supervisor/copies/tail.h"
 #include "supervisor/copies/value_writer.h"
+#include "tsm/block_finder.h"
 
 namespace almanac::supervisor::copies {
 namespace {
@@ -134,22 +135,31 @@ class FileRelay {
     reading.client = operation_.client.With(writer.stop());
     CopyReader source(reading, pair_.source);
     NameCheck names(reading, pair_.source);
-    const auto check_key = [&](FileCursor& cursor) {
-      return names.Check(cursor.name().key).and_then([&] {
-        return options_.checked_digest ? Status() : cursor.CheckBlocks();
-      });
-    };
     const Status relayed =
         source
-            .Stream(
-                [&](const datanode::ShardFile& file) { return SinkFor(file, writer); },
-                [&](const KnownFile& file) { return VisitKeys(source.streams(), file, check_key); })
+            .Stream([&](const datanode::ShardFile& file) { return SinkFor(file, writer); },
+                    [&](const KnownFile& file) { return CheckFile(source.streams(), names, file); })
             .and_then([&](KnownFiles all) { return Accept(source, std::move(all)); });
     if (relayed) return {};
     if (!failure_ && sent_ && !writer.stop().stop_requested()) {
       failure_ = ReadFailure(relayed.error(), Side::kSource).value();
     }
     return tl::unexpected(relayed.error());
+  }
+
+  /// Streams the blocks again only if `blocks_` has not found them sound on their way.
+  Status CheckFile(FileStreams& streams, NameCheck& names, const KnownFile& file) {
+    tsm::BlockLayout layout;
+    Status indexed = VisitKeys(streams, file, [&](FileCursor& cursor) {
+      for (const tsm::IndexEntry& entry : cursor.entries())
+        layout.Add(entry.size, cursor.name().type);
+      return names.Check(cursor.name().key);
+    });
+    if (!indexed || options_.checked_digest ||
+        blocks_.Finish(file.index_offset) == layout.digest()) {
+      return indexed;
+    }
+    return VisitKeys(streams, file, &FileCursor::CheckBlocks);
   }
 
   /// Checks the blocks after all, if the source's files are not the expected ones.
@@ -178,10 +188,12 @@ class FileRelay {
     }
     sent_ = writer.AddFile(file.name, file.size);
     if (!sent_) return tl::unexpected(sent_.error());
+    blocks_ = {};
     Instant& sent_at = sent_at_[file.name] = operation_.client.clock().Now();
     return tsm::Sink([this, &writer, &sent_at](std::string_view piece) {
       sent_at = operation_.client.clock().Now();
       sent_ = writer.Write(piece);
+      if (!options_.checked_digest) blocks_.Add(piece);
       bytes_ += piece.size();
       operation_.progress.bytes_uploaded += piece.size();
       return sent_;
@@ -193,6 +205,7 @@ class FileRelay {
   const UploadOptions& options_;
   Status sent_;                     ///< The last write to the destination.
   std::optional<Failure> failure_;  ///< Of the source.
+  tsm::BlockFinder blocks_;         ///< For the current file.
   Delivery delivery_;
   std::set<tsm::FileName> omitted_;
   KnownFiles uploaded_;

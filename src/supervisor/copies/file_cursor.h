@@ -40,6 +40,7 @@ class FileCursor {
   [[nodiscard]] Status Seek(const ColumnName& wanted);
 
   // The following functions work within the current key.
+  [[nodiscard]] std::span<const tsm::IndexEntry> entries() const { return index_->entries(); }
   [[nodiscard]] bool has_values() const { return has_decoded() || next_ < earliest_.size(); }
   /// Returns a lower bound for the times of the remaining values. Requires has_values().
   [[nodiscard]] std::int64_t first_time() const;

@@ -272,6 +272,20 @@ TEST_P(ReadCosts, AVerifiedShardHealsWithOneReadOfEachCopy) {
   EXPECT_LE(Cost(), 2.5);
 }
 
+// A refill has no verdict, so its upload must also check the blocks.
+TEST_P(ReadCosts, AReplicaJoinsAfterOneReadWithOrWithoutAVerdict) {
+  BeginVerified();
+  for (int heal = 1; heal <= 10; ++heal) {
+    if (heal > 5) verified_.clear();
+    d_.copy = nullptr;
+    Restart(tuning_);
+    CopyToDestination();
+    EXPECT_TRUE(Run("s", "d", {.mode = Mode::kSourceWins}).IsSettled());
+    ASSERT_LE(Cost() / heal, 1.25);
+  }
+  ExpectVerdictWith("s");
+}
+
 TEST_P(ReadCosts, AMoveUnderWrites) {
   Generate(s_, WeeklyLayout(0));
   Generate(o_, WeeklyLayout(1));

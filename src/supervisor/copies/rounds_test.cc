@@ -200,6 +200,21 @@ TEST_F(VerifiedFiles, DamageSinceTheVerdictIsFound) {
   EXPECT_EQ(Upload({.checked_digest = verified[0].digest}).outcome, Outcome::kRefused);
 }
 
+TEST_F(VerifiedFiles, AnUploadWithoutAVerdictRefusesDamageInEachByteOfTheBlocks) {
+  s_.copy = nullptr;
+  std::string& file = Fill(s_, Integers("m#!~#v", 0, 20)).files.begin()->second.bytes;
+  const std::uint64_t index_offset =
+      tsm::ParseFooter(file.substr(file.size() - tsm::kFooterBytes), file.size()).value();
+  for (std::size_t at = 0; at < index_offset; ++at) {
+    d_.copy = nullptr;
+    file[at] ^= 1;
+    ASSERT_EQ(Upload().outcome, Outcome::kRefused) << at;
+    file[at] ^= 1;
+  }
+  d_.copy = nullptr;
+  EXPECT_EQ(Upload().outcome, Outcome::kDone);
+}
+
 TEST_F(VerifiedFiles, AConflictOrAnExcusedValueGivesNoDigests) {
   Fill(s_, Integers("m#!~#v", 500, 1));
   d_.after_stream = [this] { d_.copy->Write(Integers("m#!~#v", 500, 1)); };

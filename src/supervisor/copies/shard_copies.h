@@ -161,8 +161,8 @@ struct UploadOptions {
   /// Shards that the destination owns in current and future groups. They are created first,
   /// because a node that creates a shard during an upload stops all its writes.
   std::vector<ShardIdentity> upcoming{};
-  /// The digest that the source probably has, if its blocks have passed their checksums. Checking
-  /// them takes a second stream, which the upload then opens only if the digest differs.
+  /// The digest that the source probably has, if its blocks have passed their checksums. The upload
+  /// then checks them only if the digest differs, which takes a second stream.
   std::optional<std::uint64_t> checked_digest{};
 };
 

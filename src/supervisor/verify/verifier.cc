@@ -147,10 +147,12 @@ void Verifier::Dispatch(TermState& term, DueChecks due, const CensusReport& repo
       .busy = due.busy};
   const Instant now = env_.clock.Now();
   const auto deleting = due.checks.empty() ? std::set<std::string>() : FindDeleting(now);
+  const auto left_to_jobs = env_.left_to_jobs ? env_.left_to_jobs() : std::set<ShardId>();
   const std::lock_guard lock(mutex_);
   for (Lane& lane : term.lanes) lane.backlog.clear();
   if (term.stop.stop_requested()) return;
   for (ReplicaCheck& check : due.checks) {
+    if (check.urgency != CheckUrgency::kSuspect && left_to_jobs.contains(check.shard.id)) continue;
     // A shard that only lacks digests counts as verified, so its wait must raise no alert.
     if (check.urgency != CheckUrgency::kDigests) {
       ++backlog.shards;

@@ -48,6 +48,9 @@ struct VerifierEnvironment {
   std::function<Result<std::shared_ptr<const CensusReport>>(Instant, bool is_urgent)> refresh;
   /// As DeleteWatch::FindDeleting(). May be empty.
   std::function<std::set<std::string>(Instant)> find_deleting = nullptr;
+  /// As JobDriver::ShardsToVerify(). Only a suspicion makes the verifier compare them. May be
+  /// empty.
+  std::function<std::set<ShardId>()> left_to_jobs = nullptr;
 };
 
 /// Thread-safe.

@@ -24,7 +24,7 @@ namespace {
 /// Limits on tasks that do I/O at once. The higher one applies to urgent tasks (see DueTask).
 constexpr unsigned kJobWorkers = 6;
 constexpr unsigned kUrgentJobWorkers = 9;
-constexpr unsigned kJobChores = 2;
+constexpr unsigned kJobChores = 3;
 /// How many queued tasks of a job one tick considers before it stops scanning. It misses no running
 /// task, because each of those was within this range when it began.
 constexpr std::size_t kTaskLookahead = 2048;
@@ -382,6 +382,15 @@ void JobDriver::ScheduleUpkeep(const model::Cluster& cluster) {
       return kChorePause;
     });
   }
+  if (verification_.IsDue() && term_->io.verdicts().has_deferred()) {
+    verification_.Start([this, term = term_] {
+      copies::Progress progress;
+      const bool was_due = term->io.verdicts().VerifyNextDeferred(progress, term->stop);
+      const std::lock_guard lock(mutex_);
+      measurements_.bytes_read += progress.bytes_read;
+      return was_due ? Duration() : kChorePause;
+    });
+  }
   if (!upkeep_.IsDue()) return;
   const bool sweeps = config_.sweep_interval > Duration::zero() && now >= term_->sweep_at;
   if (sweeps) term_->sweep_at = now + config_.sweep_interval;
@@ -443,6 +452,11 @@ bool JobDriver::IsUploadingTo(NodeId node) const {
          std::ranges::any_of(term_->tasks, [node](const auto& entry) {
            return entry.second->turns.contains(node) && entry.second->progress.bytes_uploaded > 0;
          });
+}
+
+std::set<ShardId> JobDriver::ShardsToVerify() const {
+  const std::lock_guard lock(mutex_);
+  return term_ ? term_->io.verdicts().DeferredShards() : std::set<ShardId>();
 }
 
 Duration JobDriver::GraceOf(const model::ShardJob& job) const {

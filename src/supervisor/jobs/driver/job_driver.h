@@ -59,6 +59,9 @@ class JobDriver {
   /// Whether a task uploads to `node`, which then blocks requests for its listing and statistics.
   [[nodiscard]] bool IsUploadingTo(NodeId node) const;
 
+  /// The shards that the driver is going to verify (job_verdicts.h).
+  [[nodiscard]] std::set<ShardId> ShardsToVerify() const;
+
   /// Returns when no worker runs. End the term first, which interrupts the workers.
   void Stop();
 
@@ -237,6 +240,7 @@ class JobDriver {
   WorkerPool pool_;
   PeriodicTask upkeep_{pool_, env_.clock};
   PeriodicTask recheck_{pool_, env_.clock};
+  PeriodicTask verification_{pool_, env_.clock};
 };
 
 }  // namespace almanac::supervisor

@@ -23,6 +23,16 @@ bool HasComparedTheOwners(const model::Cluster& cluster, const model::ShardVerdi
                             &model::VerifiedCopy::node);
 }
 
+/// Whether the job is about to upload a shard. A paused job is not.
+bool HasUploadsLeft(const model::ShardJob& job) {
+  bool has_uploads = false;
+  if (job.state != model::JobState::kRunning) return false;
+  job.ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
+    return has_uploads = model::AddsOwner(task.kind) && task.step <= model::TaskStep::kCopy;
+  });
+  return has_uploads;
+}
+
 }  // namespace
 
 std::vector<model::VerifiedCopy> VerifiedCopiesOf(const TaskInCluster& at) {
@@ -60,8 +70,8 @@ std::optional<std::uint64_t> JobVerdicts::HashListings(const ReplicaCheck& check
   return hash.Finish();
 }
 
-void JobVerdicts::Verify(const TaskInCluster& at, copies::Progress& progress,
-                         const std::stop_token& stop) {
+void JobVerdicts::Verify(const TaskInCluster& at, std::vector<model::VerifiedCopy> verified,
+                         copies::Progress& progress, const std::stop_token& stop) {
   const model::ShardTask& task = at.task();
   const model::ShardView shard = model::FindShard(at.cluster, task.shard);
   ReplicaCheck check{IdentityOf(task.shard, shard), {}};
@@ -84,12 +94,72 @@ void JobVerdicts::Verify(const TaskInCluster& at, copies::Progress& progress,
   check.listings = *listings;
   check.disks_as_of = model::DisksAsOf(at.cluster);
   check.is_at_rest = check.may_check_index = true;
-  check.verified = VerifiedCopiesOf(at);
+  check.verified = std::move(verified);
   std::optional<model::ShardVerdict> verdict = CompareReplicas(check, env_.copies, progress, stop);
   if (!verdict || verdict->copies.empty() || HashListings(check, stop) != listings) return;
   verdict->compared_at = began.unix_nanos;
   const std::lock_guard lock(mutex_);
   pending_[task.shard] = {at.job.id, at.position, *std::move(verdict)};
+}
+
+void JobVerdicts::Defer(const TaskInCluster& at, copies::Progress& progress,
+                        const std::stop_token& stop) {
+  const model::ShardTask& task = at.task();
+  const model::Node* source = model::FindDataNode(at.cluster.public_state(), task.source);
+  if (source == nullptr) return;
+  const CheckedOwner owner{.id = source->id, .address = source->tcp_address};
+  const std::optional<std::uint64_t> listing = HashListings({{task.shard, "", ""}, {owner}}, stop);
+  if (!listing) return;
+  const std::lock_guard lock(mutex_);
+  deferred_[task.shard] = {
+      at.job.id, at.position,          owner,
+      *listing,  VerifiedCopiesOf(at), std::exchange(progress.memory, nullptr)};
+}
+
+std::optional<std::pair<ShardId, JobVerdicts::Deferred>> JobVerdicts::FindDue(
+    const model::Cluster& cluster) {
+  const std::lock_guard lock(mutex_);
+  std::map<model::JobId, bool> has_uploads;
+  for (const auto& entry : deferred_) {
+    const model::ShardJob* job = model::FindJob(cluster, entry.second.job);
+    if (job == nullptr) return entry;
+    if (!has_uploads.contains(job->id)) has_uploads[job->id] = HasUploadsLeft(*job);
+    const bool has_ended = job->tasks.at(entry.second.position)->step == model::TaskStep::kFinished;
+    if (has_ended && !has_uploads[job->id]) return entry;
+  }
+  return std::nullopt;
+}
+
+bool JobVerdicts::VerifyNextDeferred(copies::Progress& progress, const std::stop_token& stop) {
+  const auto cluster = env_.store.cluster();
+  auto due = FindDue(*cluster);
+  if (!due) return false;
+  auto& [shard, deferred] = *due;
+  const model::ShardJob* job = model::FindJob(*cluster, deferred.job);
+  const model::ShardView view = model::FindShard(*cluster, shard);
+  if (job != nullptr && job->tasks.at(deferred.position)->result == model::TaskResult::kDone &&
+      view && view.is_live && !model::BusyShards(model::JobsOf(*cluster)).contains(shard) &&
+      HashListings({{shard, "", ""}, {deferred.source}}, stop) == deferred.listing) {
+    progress.memory = deferred.memory;
+    Verify({*cluster, *job, deferred.position}, std::move(deferred.verified), progress, stop);
+    Record();
+  }
+  const std::lock_guard lock(mutex_);
+  // A later task may have replaced the entry.
+  if (deferred_.at(shard).job == deferred.job) deferred_.erase(shard);
+  return true;
+}
+
+std::set<ShardId> JobVerdicts::DeferredShards() const {
+  const std::lock_guard lock(mutex_);
+  std::set<ShardId> shards;
+  for (const auto& entry : deferred_) shards.insert(entry.first);
+  return shards;
+}
+
+bool JobVerdicts::has_deferred() const {
+  const std::lock_guard lock(mutex_);
+  return !deferred_.empty();
 }
 
 void JobVerdicts::Record() {

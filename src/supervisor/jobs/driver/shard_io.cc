@@ -82,6 +82,8 @@ std::string DescribeOperation(const model::Cluster& cluster, const ShardOperatio
              (operation.target == NodeId() ? "" : " or " + address(operation.target));
     case OperationKind::kVerify:
       return "verifying the replicas";
+    case OperationKind::kVerifyLater:
+      return "noting the shard for verification";
     case OperationKind::kConfirm:
       return "checking that " + node + " responds";
     case OperationKind::kIdentify:
@@ -124,7 +126,9 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
   } else if (kind == OperationKind::kHandoff) {
     seen = probes_.Handoff(at, operation, freshness, stop);
   } else if (kind == OperationKind::kVerify) {
-    if (verifies_) verdicts_.Verify(at, progress, stop);
+    if (verifies_) verdicts_.Verify(at, VerifiedCopiesOf(at), progress, stop);
+  } else if (kind == OperationKind::kVerifyLater) {
+    if (verifies_) verdicts_.Defer(at, progress, stop);
   } else if (kind != OperationKind::kGrace && kind != OperationKind::kTurn) {
     CHECK(node != nullptr);
     const Request request{

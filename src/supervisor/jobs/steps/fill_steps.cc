@@ -398,7 +398,7 @@ void StepReplay::Leave(Code source, bool is_any_listed, const std::string& why_i
     Release(TaskResult::kUnknownCopy, "no owner lists the shard, so nothing was copied", replace);
   } else if (!why_incomplete.empty()) {
     Release(TaskResult::kDiffers, "the new replica may lack values: " + why_incomplete, replace);
-  } else if (Verify()) {
+  } else if (Verify(Kind::kVerifyLater)) {
     Release(TaskResult::kDone, unconfirmed, replace);
   }
 }

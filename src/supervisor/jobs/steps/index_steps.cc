@@ -55,11 +55,11 @@ std::optional<StepReplay::IndexFindings> StepReplay::CheckIndexes(const Nodes& o
   return found;
 }
 
-bool StepReplay::Verify() {
+bool StepReplay::Verify(Kind kind) {
   const bool is_wanted = model::AddsOwner(task_.kind) && IsLarge() && !IsExpendable() &&
                          task_.missing_values + memory_.written == 0 &&
                          cluster_.feature_level() >= model::FeatureLevel::kDoubts;
-  return !is_wanted || Ask({Kind::kVerify}) != nullptr;
+  return !is_wanted || Ask({kind}) != nullptr;
 }
 
 // Deleting a copy can remove series from an index that other shards share. The last task of each

@@ -64,7 +64,8 @@ void StepReplay::MergeWaitingCopy() {
   const NodeId target = task_.destination;
   if (Ask({Kind::kConfirm, target}) == nullptr) return;
   const bool is_busy = task_.missing_values > 0;
-  if (is_busy && !TakeMergeTurn()) return;
+  // An upload to the destination would block its listing, and every scan would read the whole copy.
+  if (is_busy ? !TakeMergeTurn() : IsLarge() && !TakeTurn(target)) return;
   // A shard that had no points when the others were copied can have many by now.
   const Purpose purpose =
       memory_.donor == NodeId() && !is_busy ? Purpose::kMergeOrUpload : Purpose::kRound;

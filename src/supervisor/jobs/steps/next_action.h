@@ -93,9 +93,10 @@ struct ShardOperation {
     kIndex,
     /// Repairs the indexes of the shards of `databases` on `node` that took writes during the job.
     kIndexesAfterDeletion,
-    kConfirm,   ///< `node` responds, and runs on its recorded disk.
-    kIdentify,  ///< No owner apart from `node` runs on an unidentified disk.
-    kVerify,    ///< Verifies the shard (job_verdicts.h). It never fails.
+    kConfirm,      ///< `node` responds, and runs on its recorded disk.
+    kIdentify,     ///< No owner apart from `node` runs on an unidentified disk.
+    kVerify,       ///< Verifies the shard (job_verdicts.h). It never fails.
+    kVerifyLater,  ///< The same, but only after the task, and after the job's uploads.
   };
   /// Which nodes must respond to a barrier or to a check of the handoff queues.
   enum class Reach : std::uint8_t { kRunningNodes, kAllButAbsent, kAllNodes };

@@ -135,7 +135,7 @@ class StepReplay {
   /// the action ends the job's last task on its source, this repairs those indexes first.
   void CheckIndexesBeforeFinish();
   /// Verifies a large shard to which the task has added an owner, unless it takes writes.
-  [[nodiscard]] bool Verify();
+  [[nodiscard]] bool Verify(Kind kind = Kind::kVerify);
 
   // repair_steps.cc
   struct ValueFindings {
