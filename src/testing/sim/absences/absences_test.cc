@@ -42,8 +42,7 @@ std::string Summarize(const std::vector<std::string>& violations) {
   return text;
 }
 
-Coverage RunWorlds(std::uint64_t usual_seeds,
-                   const std::function<void(SimWorld&, Coverage&)>& body) {
+Coverage RunWorlds(std::uint64_t usual_seeds, const std::function<void(SimWorld&)>& body) {
   log::SetSink([](log::Level, std::string_view) {}, log::Level::kError);
   const std::uint64_t first = Setting("ALMANAC_FIRST_SEED", 1);
   const std::uint64_t seeds = Setting("ALMANAC_SEEDS", usual_seeds);
@@ -52,7 +51,8 @@ Coverage RunWorlds(std::uint64_t usual_seeds,
   for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
     SimWorld world(seed);
     world.trace().Print(seeds == 1);
-    InSimWorld(world, [&] { body(world, counts); });
+    InSimWorld(world, [&] { body(world); });
+    for (const auto& [kind, times] : world.coverage()) counts[kind] += times;
     EXPECT_TRUE(world.violations().empty()) << "seed " << seed << Summarize(world.violations());
     traces.Add(world.trace().digest());
   }
@@ -61,10 +61,10 @@ Coverage RunWorlds(std::uint64_t usual_seeds,
 }
 
 Coverage RunSeeds(std::uint64_t usual_seeds, const std::function<void(Scenario&, Random&)>& body) {
-  return RunWorlds(usual_seeds, [&](SimWorld& world, Coverage& counts) {
-    Scenario scenario(world, counts);
+  return RunWorlds(usual_seeds, [&](SimWorld& world) {
+    Scenario scenario(world);
     body(scenario, world.random());
-    scenario.Wait(kRecovery + seconds(15));
+    scenario.RunFor(kRecovery + seconds(15));
   });
 }
 
@@ -80,7 +80,7 @@ void ExpectReached(const Coverage& counts, const std::vector<std::string>& claim
 void ExpectNoStaleRead(Duration uptime, Absence absence, Duration time) {
   Coverage counts = RunSeeds(20, [&](Scenario& scenario, Random& random) {
     scenario.Join(3);
-    scenario.Wait(uptime + Between(random, {}, seconds(1)));
+    scenario.RunFor(uptime + Between(random, {}, seconds(1)));
     scenario.TakeAway(scenario.host(2), absence, time);
   });
   EXPECT_GT(counts["a gateway kept a stale copy back"], 0U);
@@ -103,14 +103,14 @@ TEST(Absences, ARestartRightAfterAddDataIsNoticed) {
 TEST(Absences, AbsentServersCostOneWait) {
   Coverage counts = RunSeeds(10, [](Scenario& scenario, Random& /*random*/) {
     scenario.Join(3);
-    scenario.Wait(seconds(20));
+    scenario.RunFor(seconds(20));
     scenario.ChangeLeader(seconds(120), /*crashes=*/true);
   });
   EXPECT_GT(counts["a healthy node was asked"], 0U);
 }
 
 TEST(Absences, AMarkerThatWasNotRecordedHidesNoChangeOfDisk) {
-  RunWorlds(20, [](SimWorld& world, Coverage& /*counts*/) {
+  RunWorlds(20, [](SimWorld& world) {
     SupervisedCluster cluster(world);
     SimHost& host = cluster.StartHost();
     cluster.AddData(host);
@@ -139,9 +139,9 @@ TEST(Absences, AMarkerThatWasNotRecordedHidesNoChangeOfDisk) {
 TEST(Absences, AtRandom) {
   Coverage counts = RunSeeds(150, [](Scenario& scenario, Random& random) {
     scenario.Join(3 + random.Below(2));
-    scenario.Wait(Between(random, {}, seconds(random.Chance(0.3) ? 1 : 20)));
+    scenario.RunFor(Between(random, {}, seconds(random.Chance(0.3) ? 1 : 20)));
     scenario.RunRandomEpisode();
-    scenario.Wait(Between(random, seconds(10), seconds(50)));
+    scenario.RunFor(Between(random, seconds(10), seconds(50)));
     scenario.RunRandomEpisode();
   });
   std::vector<std::string> claims(kAbsenceNames.begin(), kAbsenceNames.end());
@@ -153,11 +153,11 @@ TEST(Absences, AtRandom) {
 /// The second of three hosts returns from a restart, and gets its handoff 40 s after that.
 void ExpectNoUseOfOwedNode(const std::function<void(LeaderScenario&)>& before,
                            const std::function<void(LeaderScenario&)>& meanwhile) {
-  Coverage counts = RunWorlds(10, [&](SimWorld& world, Coverage& own) {
-    LeaderScenario scenario(world, own, 3);
+  Coverage counts = RunWorlds(10, [&](SimWorld& world) {
+    LeaderScenario scenario(world, 3);
     before(scenario);
     scenario.TakeAway(scenario.host(1), Absence::kRestart, seconds(20), seconds(40));
-    scenario.Wait(Between(world.random(), seconds(1), seconds(8)));
+    scenario.RunFor(Between(world.random(), seconds(1), seconds(8)));
     meanwhile(scenario);
     scenario.Settle();
   });
@@ -186,21 +186,21 @@ TEST(Absences, ALateWriteIsNoDebtForANewLeader) {
 }
 
 TEST(Absences, AnOverdueNodeGetsClientsUnderAnyLeader) {
-  Coverage counts = RunWorlds(2, [](SimWorld& world, Coverage& own) {
-    LeaderScenario scenario(world, own, 3);
+  Coverage counts = RunWorlds(2, [](SimWorld& world) {
+    LeaderScenario scenario(world, 3);
     scenario.TakeAway(scenario.host(1), Absence::kRestart, seconds(20),
                       kOverdueAfter + seconds(30));
-    scenario.Wait(kOverdueAfter / 2);
+    scenario.RunFor(kOverdueAfter / 2);
     scenario.RestartServersInTurn();
-    scenario.Wait(kOverdueAfter / 2);
+    scenario.RunFor(kOverdueAfter / 2);
     scenario.Settle();
   });
   EXPECT_GT(counts["limit: overdue"], 0U);
 }
 
 TEST(Absences, LeadersAtRandom) {
-  Coverage counts = RunWorlds(100, [](SimWorld& world, Coverage& own) {
-    LeaderScenario scenario(world, own, 3 + world.random().Below(2), world.random().Chance(0.4));
+  Coverage counts = RunWorlds(100, [](SimWorld& world) {
+    LeaderScenario scenario(world, 3 + world.random().Below(2), world.random().Chance(0.4));
     for (int episode = 0; episode < 2; ++episode) {
       scenario.RunRandomEpisode();
       scenario.Settle();
@@ -215,15 +215,14 @@ TEST(Absences, LeadersAtRandom) {
 
 TEST(Absences, SitesAtRandom) {
   ExpectReached(
-      RunWorlds(40, [](SimWorld& world, Coverage& own) { SiteScenario(world, own).Run(); }),
+      RunWorlds(40, [](SimWorld& world) { SiteScenario(world).Run(); }),
       {"site outage", "a gateway restarts after the wait", "a node restarts after the wait",
        "a gateway restarts during the wait", "a node restarts during the wait",
        "a backlog was judged beside a dead host", "a complete node was judged after the wait"});
 }
 
 TEST(Absences, DeletesAtRandom) {
-  Coverage counts =
-      RunWorlds(50, [](SimWorld& world, Coverage& own) { CopyScenario(world, own).RunDeletes(); });
+  Coverage counts = RunWorlds(50, [](SimWorld& world) { CopyScenario(world).RunDeletes(); });
   ExpectReached(counts,
                 {"delete", "drop", "expiry", "flush", "restart", "all servers restart",
                  "leader death at a commit", "without periodic statistics", "without verification",
@@ -231,8 +230,7 @@ TEST(Absences, DeletesAtRandom) {
 }
 
 TEST(Absences, LossesAtRandom) {
-  Coverage counts =
-      RunWorlds(50, [](SimWorld& world, Coverage& own) { CopyScenario(world, own).RunLoss(); });
+  Coverage counts = RunWorlds(50, [](SimWorld& world) { CopyScenario(world).RunLoss(); });
   ExpectReached(counts, {"a copy vanishes", "a copy is gone at the start", "a copy fails to open",
                          "a copy opens without its files", "the damaged files are moved away",
                          "leader death at a commit", "task repair: done", "a loss had to be found",
@@ -240,22 +238,19 @@ TEST(Absences, LossesAtRandom) {
 }
 
 TEST(Absences, LostShardsAtRandom) {
-  Coverage counts = RunWorlds(
-      30, [](SimWorld& world, Coverage& own) { CopyScenario(world, own).RunLostShard(); });
+  Coverage counts = RunWorlds(30, [](SimWorld& world) { CopyScenario(world).RunLostShard(); });
   ExpectReached(counts, {"a shard is gone", "a shard is gone under writes", "a shard fails to open",
                          "the files return", "the files return under writes",
                          "a stray has one point", "a recorded loss was judged"});
 }
 
 TEST(Absences, YoungShardsAtRandom) {
-  Coverage counts = RunWorlds(
-      20, [](SimWorld& world, Coverage& own) { CopyScenario(world, own).RunYoungShard(); });
+  Coverage counts = RunWorlds(20, [](SimWorld& world) { CopyScenario(world).RunYoungShard(); });
   EXPECT_GT(counts["writes have hidden a log"], 0U);
 }
 
 TEST(Absences, ALateCompactionEndsABar) {
-  Coverage counts = RunWorlds(
-      20, [](SimWorld& world, Coverage& own) { CopyScenario(world, own).RunLateCompaction(); });
+  Coverage counts = RunWorlds(20, [](SimWorld& world) { CopyScenario(world).RunLateCompaction(); });
   EXPECT_GT(counts["deleted points have barred a node"], 0U);
 }
 

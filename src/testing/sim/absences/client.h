@@ -17,7 +17,7 @@
 
 #include "model/conditions/evidence.h"
 #include "supervisor/census/job_history.h"
-#include "testing/sim/supervised/cluster.h"
+#include "testing/sim/absences/stage.h"
 
 namespace almanac::testing::sim::absences {
 
@@ -48,8 +48,7 @@ inline bool IsFilled(const model::Cluster& cluster, const SimHost& host, ShardId
 
 class Client {
  public:
-  Client(SimWorld& world, SupervisedCluster& cluster, Coverage& counts)
-      : world_(world), cluster_(cluster), counts_(counts) {}
+  explicit Client(Stage& cluster) : cluster_(cluster) {}
 
   void NoteFault(const SimHost& host, bool can_go_unnoticed) {
     History& history = hosts_[&host];
@@ -103,11 +102,11 @@ class Client {
       }
       const auto readiness = cluster_.ReadinessOf(host);
       if (std::exchange(history.readiness, Name(readiness)) != Name(readiness)) {
-        world_.trace().Add(host.name() + " is " + history.readiness, {});
+        cluster_.Trace(host.name() + " is " + history.readiness);
       }
       if (readiness.gets_clients() && host.is_attached()) askers.insert(&host);
       if (!IsHealthy(host)) continue;
-      ++counts_["a healthy node was asked"];
+      cluster_.Tally("a healthy node was asked");
       if (!readiness.gets_clients()) Report(host, "is healthy, but " + history.readiness);
     }
     for (const auto& [id, shard] : cluster_.shards) {
@@ -136,7 +135,7 @@ class Client {
     std::optional<Instant> held_since{};  ///< In the present time without a settled leader.
   };
 
-  [[nodiscard]] Instant now() const { return world_.clock().Now(); }
+  [[nodiscard]] Instant now() const { return cluster_.now(); }
   [[nodiscard]] bool IsHealthy(const SimHost& host) {
     return hosts_[&host].sick_at < now() - kRecovery;
   }
@@ -168,18 +167,15 @@ class Client {
       }
     }
   }
-  void Report(const SimHost& host, const std::string& what) {
-    world_.Violation(host.name() + " " + what);
-  }
+  void Report(const SimHost& host, const std::string& what) { cluster_.Expect(false, host, what); }
 
   void ReadThroughGateway(SimHost& owner, ShardId id) {
     const gateway::Admission admission = owner.Admit(id);
     std::optional<Instant>& held_since = hosts_[&owner].held_since;
     if (IsLeaderSettled()) held_since.reset();
     if (admission == gateway::Admission::kServe) return CheckRead(owner, id, "another node");
-    world_.trace().Add(admission == gateway::Admission::kHold ? "hold" : "refuse",
-                       {owner.id.value(), id.value()});
-    if (!Missing(owner, id).empty()) ++counts_["a gateway kept a stale copy back"];
+    cluster_.Trace(owner.name() + (admission == gateway::Admission::kHold ? " holds" : " refuses"));
+    if (!Missing(owner, id).empty()) cluster_.Tally("a gateway kept a stale copy back");
     if (!IsHealthy(owner)) return;
     if (admission != gateway::Admission::kHold)
       return Report(owner, "is healthy, but refuses reads");
@@ -194,7 +190,7 @@ class Client {
     if (Missing(owner, id).empty()) return;
     const char* limit = FindLimit(owner, id);
     if (limit == nullptr) return Report(owner, "serves a stale copy to " + reader);
-    ++counts_[std::string("limit: ") + limit];
+    cluster_.Tally(std::string("limit: ") + limit);
   }
 
   /// Returns the stated limit that covers a read of this stale copy, or null.
@@ -216,9 +212,7 @@ class Client {
     return was_last ? "all replicas were lost" : nullptr;
   }
 
-  SimWorld& world_;
-  SupervisedCluster& cluster_;
-  Coverage& counts_;
+  Stage& cluster_;
   std::map<const SimHost*, History> hosts_;
   Instant leaderless_at_ = Instant::min();
 };

@@ -24,8 +24,7 @@ namespace almanac::testing::sim::absences {
 
 class DoubtChecker {
  public:
-  DoubtChecker(SimWorld& world, SupervisedCluster& cluster, Coverage& counts)
-      : world_(world), cluster_(cluster), counts_(counts) {}
+  explicit DoubtChecker(Stage& cluster) : cluster_(cluster) {}
 
   /// Call it just before the fault.
   void NoteHarm(const SimHost& host, ShardId shard) {
@@ -39,7 +38,7 @@ class DoubtChecker {
   /// A delete empties this copy before the leader knows when its node started. That looks exactly
   /// like a start without its files, until the leader has read the other owners again.
   void NoteEarlyDelete(const SimHost& host, ShardId shard) {
-    deleted_at_[{shard, host.id}] = world_.clock().Now();
+    deleted_at_[{shard, host.id}] = cluster_.now();
   }
 
   /// Call it just before a fault that strikes every copy of the shard.
@@ -55,7 +54,7 @@ class DoubtChecker {
                                                              ShardId shard) const {
     const auto report = cluster_.report();
     const auto metadata = cluster_.metadata();
-    const supervisor::fitness::Judge judge({*report, *metadata, world_.clock().WallNow()});
+    const supervisor::fitness::Judge judge({*report, *metadata, cluster_.wall_now()});
     const supervisor::fitness::JudgedShard judged = judge.OfShard(shard);
     const supervisor::fitness::JudgedCopy* copy = judged.Find(host.id);
     if (copy == nullptr) return {Condition::kUnlisted};
@@ -70,25 +69,22 @@ class DoubtChecker {
       }
       // A drop removes every copy before it changes the metadata.
       const SimHost& last = *shard.owners.back();
-      Expect(!last.copies.contains(id) || !IsLost(id), last, "has a shard that counts as lost");
+      cluster_.Expect(!last.copies.contains(id) || !IsLost(id), last,
+                      "has a shard that counts as lost");
       if (exempt_.contains(id)) continue;
       for (const SimHost* owner : shard.owners) {
         const auto harm = harms_.find({id, owner->id});
         if (harm != harms_.end()) {
           CheckHarmed(*owner, id, harm->second);
         } else if (cluster_.leader() != 0) {
-          ++counts_["a healthy copy was judged"];
+          cluster_.Tally("a healthy copy was judged");
           if (!IsBlamed(*owner, id)) continue;
-          Expect(dropped_.contains({id, owner->id}) || HasOutdatedWitness(*owner, id), *owner,
-                 "is healthy, but counts as damaged");
-          ++counts_["limit: a drop or a delete met the leader's first look at a process"];
+          cluster_.Expect(dropped_.contains({id, owner->id}) || HasOutdatedWitness(*owner, id),
+                          *owner, "is healthy, but counts as damaged");
+          cluster_.Tally("limit: a drop or a delete met the leader's first look at a process");
         }
       }
     }
-  }
-
-  void Expect(bool holds, const SimHost& host, const std::string& otherwise) {
-    if (!holds) world_.Violation(host.name() + " " + otherwise);
   }
 
  private:
@@ -108,7 +104,7 @@ class DoubtChecker {
 
   [[nodiscard]] bool HasOutdatedWitness(const SimHost& host, ShardId shard) const {
     const auto deleted = deleted_at_.find({shard, host.id});
-    if (deleted == deleted_at_.end() || world_.clock().Now() > deleted->second + seconds(3)) {
+    if (deleted == deleted_at_.end() || cluster_.now() > deleted->second + seconds(3)) {
       return false;
     }
     const auto report = cluster_.report();
@@ -123,8 +119,9 @@ class DoubtChecker {
     for (const SimHost* owner : shard.owners) missing -= owner->PointsOf(id);
     const bool is_lost = IsLost(id);
     if (!std::exchange(loss.was_certain, is_lost) || missing.empty()) return;
-    ++counts_["a recorded loss was judged"];
-    Expect(is_lost, *shard.owners.front(), "lacks the points of a shard whose loss has ended");
+    cluster_.Tally("a recorded loss was judged");
+    cluster_.Expect(is_lost, *shard.owners.front(),
+                    "lacks the points of a shard whose loss has ended");
   }
 
   void CheckHarmed(const SimHost& host, ShardId shard, Harm& harm) {
@@ -138,21 +135,20 @@ class DoubtChecker {
                             (note != nullptr && std::ranges::count(note->missed_by, host.id) > 0);
     const bool is_certain =
         !state.doubts.empty() && state.doubts.back().cause >= model::DoubtCause::kUnopened;
-    Expect(is_doubted || !harm.was_doubted, host, "lacks points, but its doubt has ended");
-    Expect(is_certain || !harm.was_certain, host, "lacks points, but is only suspected again");
+    cluster_.Expect(is_doubted || !harm.was_doubted, host, "lacks points, but its doubt has ended");
+    cluster_.Expect(is_certain || !harm.was_certain, host,
+                    "lacks points, but is only suspected again");
     harm = {harm.lost, is_doubted, is_certain};
     if (!is_doubted || cluster_.leader() == 0) return;
-    ++counts_["a committed doubt was judged"];
+    cluster_.Tally("a committed doubt was judged");
     const supervisor::fitness::Conditions is = ConditionsOf(host, shard);
-    Expect(!IsFit(is, supervisor::fitness::Purpose::kStandIn), host,
-           "may stand in despite its doubt");
-    Expect(!is_certain || is.HasAny({Condition::kDamaged, Condition::kUnlisted}), host,
-           "does not count as damaged, despite its doubt");
+    cluster_.Expect(!IsFit(is, supervisor::fitness::Purpose::kStandIn), host,
+                    "may stand in despite its doubt");
+    cluster_.Expect(!is_certain || is.HasAny({Condition::kDamaged, Condition::kUnlisted}), host,
+                    "does not count as damaged, despite its doubt");
   }
 
-  SimWorld& world_;
-  SupervisedCluster& cluster_;
-  Coverage& counts_;
+  Stage& cluster_;
   std::map<std::pair<ShardId, NodeId>, Harm> harms_;
   std::set<std::pair<ShardId, NodeId>> dropped_;
   std::map<std::pair<ShardId, NodeId>, Instant> deleted_at_;

@@ -28,8 +28,7 @@ inline constexpr seconds kRecording{2};
 
 class OwedChecker {
  public:
-  OwedChecker(SimWorld& world, SupervisedCluster& cluster, Coverage& counts)
-      : world_(world), cluster_(cluster), counts_(counts) {}
+  explicit OwedChecker(Stage& cluster) : cluster_(cluster) {}
 
   void NoteFault(const SimHost& host) {
     History& history = hosts_[&host];
@@ -67,7 +66,7 @@ class OwedChecker {
       const auto readiness = cluster_.ReadinessOf(host);
       History& history = hosts_[&host];
       if (std::exchange(history.readiness, Name(readiness)) != Name(readiness)) {
-        world_.trace().Add(host.name() + " is " + history.readiness, {});
+        cluster_.Trace(host.name() + " is " + history.readiness);
       }
       using enum supervisor::fitness::Condition;
       if (readiness.gets_clients() || readiness.bar == kDraining || readiness.bar == kLagging)
@@ -76,16 +75,15 @@ class OwedChecker {
         history.seen_at = history.seen_at.value_or(now());
       const bool is_admitted = IsAdmitted(host, readiness);
       if (!host.answers()) continue;
-      if (IsFitFor(host, {}) && !readiness.gets_clients()) {
-        world_.Violation(host.name() + " is owed nothing, but " + history.readiness);
-      }
+      cluster_.Expect(!IsFitFor(host, {}) || readiness.gets_clients(), host,
+                      "is owed nothing, but " + history.readiness);
       for (const auto& [id, shard] : cluster_.shards) {
         if (!Owns(host, shard)) continue;
         // The gateway is asked for every copy, because its first read without a verdict waits.
         const bool is_read = host.Admit(id) == gateway::Admission::kServe;
         if (!IsOwed(host, id)) continue;
-        ++counts_[IsLeaderSettled() ? "an owed copy was judged"
-                                    : "an owed copy was judged around an election"];
+        cluster_.Tally(IsLeaderSettled() ? "an owed copy was judged"
+                                         : "an owed copy was judged around an election");
         if (is_admitted) Judge(host, id, "gets clients", LimitOfClients(host, id));
         if (is_read) Judge(host, id, "is read", LimitOfReads(host, id));
         if (MayStandIn(host, id)) Judge(host, id, "may stand in", nullptr);
@@ -116,7 +114,7 @@ class OwedChecker {
     std::string readiness{};
   };
 
-  [[nodiscard]] Instant now() const { return world_.clock().Now(); }
+  [[nodiscard]] Instant now() const { return cluster_.now(); }
   [[nodiscard]] static bool Owns(const SimHost& host, const SimShard& shard) {
     return std::ranges::count(shard.owners, &host) > 0;
   }
@@ -163,7 +161,7 @@ class OwedChecker {
       history.owed[id] -= PointSet::Range(last - std::min(last, kJoinLagPoints), last);
       if (history.owed[id].empty()) return;
       history.inherited.insert(id);
-      ++counts_["a new owner has joined without owed points"];
+      cluster_.Tally("a new owner has joined without owed points");
     } else if (history.inherited.contains(id) && IsFilled(cluster_.cluster(), host, id)) {
       for (const SimHost& sender : cluster_.hosts) {
         if (sender.answers()) continue;
@@ -205,7 +203,7 @@ class OwedChecker {
     const auto report = cluster_.report();
     const auto metadata = cluster_.metadata();
     const supervisor::fitness::Judge judge(
-        {*report, *metadata, world_.clock().WallNow(), hosts_.at(&host).changed_at});
+        {*report, *metadata, cluster_.wall_now(), hosts_.at(&host).changed_at});
     const supervisor::fitness::JudgedShard judged = judge.OfShard(id);
     const supervisor::fitness::JudgedCopy* copy = judged.Find(host.id);
     return copy != nullptr && IsFit(copy->conditions, supervisor::fitness::Purpose::kStandIn);
@@ -249,12 +247,9 @@ class OwedChecker {
     }
     if (!history.seen_at && !history.inherited.contains(id))
       limit = "no leader has had the time to see the absence";
-    if (limit != nullptr) {
-      ++counts_[std::string("limit: ") + limit];
-    } else {
-      world_.Violation(host.name() + " is owed points of shard " + std::to_string(id.value()) +
-                       ", but " + use);
-    }
+    if (limit != nullptr) return cluster_.Tally(std::string("limit: ") + limit);
+    cluster_.Expect(false, host,
+                    "is owed points of shard " + std::to_string(id.value()) + ", but " + use);
   }
 
   /// A job that relied on an owed copy would delete the only copy that has these points.
@@ -262,14 +257,11 @@ class OwedChecker {
     for (const auto& [id, shard] : cluster_.shards) {
       PointSet lost = shard.acknowledged;
       for (const SimHost& host : cluster_.hosts) lost -= host.PointsOf(id);
-      if (!lost.empty())
-        world_.Violation("shard " + std::to_string(id.value()) + " has lost points");
+      cluster_.Expect(lost.empty(), *shard.owners.front(), "owns a shard that has lost points");
     }
   }
 
-  SimWorld& world_;
-  SupervisedCluster& cluster_;
-  Coverage& counts_;
+  Stage& cluster_;
   std::map<const SimHost*, History> hosts_;
 };
 

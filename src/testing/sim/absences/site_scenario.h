@@ -16,76 +16,61 @@
 
 namespace almanac::testing::sim::absences {
 
-class SiteScenario {
+class SiteScenario : public Stage {
  public:
-  SiteScenario(SimWorld& world, Coverage& counts)
-      : world_(world), counts_(counts), cluster_(world) {
-    for (int i = 0; i < 3; ++i) cluster_.StartHost();
-    for (SimHost& each : cluster_.hosts) cluster_.AddData(each);
-    for (std::size_t i = 0; i < 3; ++i) cluster_.AddReplicated({host(i).id, host(i + 1).id});
-    cluster_.StartClient();
-    cluster_.RunFor(seconds(20));
+  explicit SiteScenario(SimWorld& world) : Stage(world) {
+    StartRing(3);
+    StartClient();
+    RunFor(seconds(20));
   }
 
   void Run() {
-    Random& random = world_.random();
-    if (random.Chance(0.7)) {
+    if (Chance(0.7)) {
       Note("an absence before the cut");
       x().takes_handoff_from = Instant::max();
       Leave(x(), Absence::kRestart);
-      cluster_.RunFor(Between(random, seconds(10), seconds(30)));
-      if (random.Chance(0.5)) Return(x(), Absence::kRestart);
-      cluster_.RunFor(Between(random, {}, seconds(10)));
+      RunFor(Between(random(), seconds(10), seconds(30)));
+      if (Chance(0.5)) Return(x(), Absence::kRestart);
+      RunFor(Between(random(), {}, seconds(10)));
     }
     CutPower();
     if (x().takes_handoff_from > now())
-      x().takes_handoff_from = now() + Between(random, seconds(20), seconds(90));
-    Watch(Between(random, std::chrono::minutes(2), std::chrono::minutes(12)));
-    SimHost& restarted = random.Chance(0.5) ? x() : y();
-    const bool is_gateway = random.Chance(0.5);
+      x().takes_handoff_from = now() + Between(random(), seconds(20), seconds(90));
+    Watch(Between(random(), std::chrono::minutes(2), std::chrono::minutes(12)));
+    SimHost& restarted = Chance(0.5) ? x() : y();
+    const bool is_gateway = Chance(0.5);
     Note(std::string(is_gateway ? "a gateway restarts " : "a node restarts ") +
          (now() > waits_until_ ? "after the wait" : "during the wait"));
     Restart(restarted, is_gateway ? Absence::kGatewayRestart : Absence::kRestart);
     Watch(std::max<Duration>(waits_until_ - now(), {}) + seconds(90));
     Note("the third host returns");
     Return(z(), Absence::kPowerCut);
-    cluster_.RunFor(seconds(60));
-    for (const SimHost& each : cluster_.hosts) {
-      if (Name(cluster_.ReadinessOf(each)) != "ok") Report(each, "is not ready in the end");
-    }
-    if (cluster_.MissingPoints() > 0) world_.Violation("an owner lacks points in the end");
+    RunFor(seconds(60));
+    ExpectAllReady();
+    if (MissingPoints() > 0) world_.Violation("an owner lacks points in the end");
   }
 
  private:
-  [[nodiscard]] SimHost& host(std::size_t number) { return cluster_.hosts[number % 3]; }
   /// x and y return, and share a shard. z stays off.
   [[nodiscard]] SimHost& x() { return host(first_); }
   [[nodiscard]] SimHost& y() { return host(first_ + 1); }
   [[nodiscard]] SimHost& z() { return host(first_ + 2); }
   [[nodiscard]] ShardId shared() const { return ShardId(first_ + 1); }
-  [[nodiscard]] Instant now() const { return cluster_.now(); }
-  void Note(const std::string& event) {
-    ++counts_[event];
-    world_.trace().Add(event, {});
-  }
-  void Report(const SimHost& host, const std::string& what) {
-    world_.Violation(host.name() + " " + what);
-  }
 
   /// Returns when two hosts are back, and their leader has had the time to read them.
   void CutPower() {
     Note("site outage");
-    cluster_.Depose();
-    for (Endpoint server = 1; server <= kMetaServers; ++server) cluster_.EndServer(server);
-    for (SimHost& each : cluster_.hosts) Leave(each, Absence::kPowerCut);
-    cluster_.RunFor(Between(world_.random(), seconds(5), seconds(60)));
+    Depose();
+    for (Endpoint server = 1; server <= kMetaServers; ++server) EndServer(server);
+    for (SimHost& each : hosts) Leave(each, Absence::kPowerCut);
+    RunFor(Between(random(), seconds(5), seconds(60)));
     for (SimHost* each : {&x(), &y()}) {
-      cluster_.StartServer(each->id.value());
+      StartServer(each->id.value());
       Return(*each, Absence::kPowerCut);
     }
-    cluster_.RunFor(Between(world_.random(), seconds(1), seconds(3)));
-    cluster_.Elect((world_.random().Chance(0.5) ? x() : y()).id.value());
-    cluster_.RunFor(kNewLeader);
+    RunFor(Between(random(), seconds(1), seconds(3)));
+    Elect((Chance(0.5) ? x() : y()).id.value());
+    RunFor(kNewLeader);
     waits_until_ = now() + kOverdueAfter;
   }
 
@@ -93,43 +78,38 @@ class SiteScenario {
   void Restart(SimHost& host, Absence absence) {
     const Instant began = now();
     Leave(host, absence);
-    cluster_.RunFor(Between(world_.random(), milliseconds(300), seconds(8)));
+    RunFor(Between(random(), milliseconds(300), seconds(8)));
     Return(host, absence);
-    cluster_.RunFor(kNewLeader);
+    RunFor(kNewLeader);
     waits_until_ += now() - began;
     owed_at_[&x()] = owed_at_[&y()] = now();
   }
 
   void Watch(Duration time) {
-    for (const Instant end = now() + time; now() < end; cluster_.RunFor(seconds(1))) {
+    for (const Instant end = now() + time; now() < end; RunFor(seconds(1))) {
       Check(x(), y());
       Check(y(), x());
     }
   }
 
   void Check(SimHost& host, const SimHost& other) {
-    const bool gets_clients = cluster_.ReadinessOf(host).gets_clients();
-    if (!gets_clients && !cluster_.ReadinessOf(other).gets_clients())
-      Report(host, "and its peer get no clients");
-    const PointSet queued =
-        other.QueuedFor(host.id, shared()) & cluster_.shards.at(shared()).acknowledged;
+    const bool gets_clients = ReadinessOf(host).gets_clients();
+    Expect(gets_clients || ReadinessOf(other).gets_clients(), host, "and its peer get no clients");
+    const PointSet queued = other.QueuedFor(host.id, shared()) & shards.at(shared()).acknowledged;
     const bool is_read = host.Admit(shared()) == gateway::Admission::kServe;
     if (!(queued - host.PointsOf(shared())).empty()) {
       owed_at_[&host] = now();
       if (owed_at_[&other] > now() - kRecovery) return;
-      ++counts_["a backlog was judged beside a dead host"];
-      if (gets_clients) Report(host, "gets clients, although its peer holds its points");
-      if (is_read) Report(host, "is read, although its peer holds its points");
+      Tally("a backlog was judged beside a dead host");
+      Expect(!gets_clients, host, "gets clients, although its peer holds its points");
+      Expect(!is_read, host, "is read, although its peer holds its points");
     } else if (now() > std::max(waits_until_, owed_at_[&host] + kRecovery)) {
-      ++counts_["a complete node was judged after the wait"];
-      if (!gets_clients) Report(host, "is complete, but still refused");
+      Tally("a complete node was judged after the wait");
+      Expect(gets_clients, host, "is complete, but still refused");
     }
   }
 
-  SimWorld& world_;
-  Coverage& counts_;
-  SupervisedCluster cluster_;
-  const std::size_t first_ = world_.random().Below(3);
+  const std::size_t first_ = random().Below(3);
   Instant waits_until_{};
   std::map<const SimHost*, Instant> owed_at_;  ///< When its peer last held points for it.
 };
