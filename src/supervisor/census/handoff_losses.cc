@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/numbers.h"
+#include "base/planted.h"
 #include "model/conditions/observations.h"
 
 namespace almanac::supervisor {
@@ -25,6 +26,25 @@ std::int64_t Signed(std::uint64_t counter) {
 /// The bytes that `earlier` counts as written, less those that `later` has read or has on disk.
 std::int64_t Excess(const Deliveries& earlier, const Deliveries& later) {
   return Signed(earlier.bytes_written) - Signed(later.bytes_read) - Signed(later.disk_bytes);
+}
+
+/// What the counted writes take on disk, each with its length.
+std::int64_t FramedBytes(const Deliveries& queue) {
+  return Signed(queue.bytes_written) +
+         Signed(std::min(queue.writes, std::uint64_t{1} << 56) * datanode::kQueueFrameBytes);
+}
+
+/// The framed bytes that `earlier` counts, less those that `later` has on disk.
+std::int64_t Unstored(const Deliveries& earlier, const Deliveries& later) {
+  return FramedBytes(earlier) - Signed(later.disk_bytes);
+}
+
+/// The node deletes delivered writes only with their segment, and never a queue's last segment.
+bool MayHaveDeletedSegment(const Deliveries& earlier, const Deliveries& later) {
+  constexpr std::int64_t kSegmentBytes = 10 << 20;
+  return later.succeeded > earlier.succeeded &&
+         (later.disk_bytes < earlier.disk_bytes ||
+          Signed(earlier.disk_bytes) + FramedBytes(later) >= kSegmentBytes);
 }
 
 std::uint64_t WritesOfListedQueues(const NodeActivity& sender) {
@@ -63,21 +83,21 @@ bool QueueAccount::Update(const Deliveries& listed, Instant now) {
   const Deliveries earlier = std::exchange(last_, listed);
   const bool has_succeeded = listed.succeeded > earlier.succeeded;
   const bool has_failed = listed.failed > earlier.failed;
-  if (has_succeeded) blocked_excess_.reset();
+  if (MayHaveDeletedSegment(earlier, listed)) unstored_.reset();
   const std::int64_t excess = Excess(earlier, listed);
+  const std::int64_t unstored = Unstored(earlier, listed);
   const bool has_dropped = listed.dropped > earlier.dropped;
-  const bool has_lost =
-      has_dropped || excess > excess_ || excess > blocked_excess_.value_or(excess);
+  const bool has_lost = has_dropped || excess > excess_ || unstored > unstored_.value_or(unstored);
   excess_ = std::max(excess_, excess);
   // The bytes of a dropped write count as written, and must not be reported a second time.
   if (has_dropped) {
     excess_ = std::max(excess_, Signed(listed.bytes_written) - Signed(listed.bytes_read));
-    blocked_excess_.reset();
+    unstored_.reset();
   }
-  if (blocked_excess_) {
-    blocked_excess_ = std::min(std::max(*blocked_excess_, excess), Excess(listed, listed));
+  if (unstored_) {
+    unstored_ = std::min(std::max(*unstored_, unstored), Unstored(listed, listed));
   } else if (has_failed && !has_succeeded) {
-    blocked_excess_ = Excess(listed, listed);
+    unstored_ = Unstored(listed, listed);
   }
   if (listed.bytes_written <= listed.bytes_read) {
     idle_since_.reset();
@@ -129,6 +149,7 @@ bool HandoffLosses::HasLeftInTerm(NodeId node) const {
 bool HandoffLosses::HasLostAtItsEnd(const QueueKey& key, const QueueAccount& account,
                                     const NodeActivity& before, const NodeActivity& now,
                                     bool has_restarted) {
+  if (PLANTED(VanishedQueueWasDelivered)) return false;
   const Deliveries& last = account.last();
   if (has_restarted) {
     // A node purges nothing for a while after its start, and only a delivery shrinks a queue.
@@ -141,6 +162,9 @@ bool HandoffLosses::HasLostAtItsEnd(const QueueKey& key, const QueueAccount& acc
   // The target has run since it was last seen away. Either it is back, even if no ping has shown
   // that yet, or it has run only between two pings, and may have got only a part of the queue.
   if (target.is_away || target.returned_at > before.asked_at) {
+    // A new queue that has failed was opened before the return, so the old one ended before that
+    // too.
+    if (const auto next = FindQueue(now, key); next && next->failed > 0) return true;
     arrivals_.push_back({key, Surplus(last.points_written, last.points_read), now.asked_at});
   }
   return false;

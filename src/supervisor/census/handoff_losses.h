@@ -49,9 +49,9 @@ class QueueAccount {
   bool has_lost_ = false;
   /// By how much the bytes written may exceed those read and on disk, without a further loss.
   std::int64_t excess_ = 0;
-  /// The same, while every attempt fails. The node then deletes no delivered bytes from its files,
-  /// so they cannot hide a loss, and this can be negative.
-  std::optional<std::int64_t> blocked_excess_;
+  /// The same for the bytes on disk alone, from a failed attempt until the node may have deleted
+  /// delivered bytes. It is exact, so it also reveals a small loss. It can be negative.
+  std::optional<std::int64_t> unstored_;
   std::optional<Instant> idle_since_;  ///< It has had a backlog, and has tried nothing since then.
   bool has_stopped_trying_ = false;
 };

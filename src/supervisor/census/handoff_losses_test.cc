@@ -129,6 +129,19 @@ TEST_F(HandoffLossesTest, AFullVolumeIsReportedAgainOnlyIfItLosesMore) {
   EXPECT_FALSE(Read());
 }
 
+TEST_F(HandoffLossesTest, LaterWritesAndTheirDeliveryHideNoSmallLoss) {
+  Append(1);
+  EXPECT_FALSE(Read());
+  Count(1);
+  Append(200);
+  EXPECT_FALSE(Read());
+  Append(200);
+  EXPECT_FALSE(Read());
+  Return();
+  Deliver(401);
+  EXPECT_TRUE(Read());
+}
+
 TEST_F(HandoffLossesTest, WritesInFlightAreNoLoss) {
   for (std::uint64_t writes = 1; writes < 20; ++writes) {
     Count(writes);
