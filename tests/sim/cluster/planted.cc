@@ -95,6 +95,8 @@ constexpr Bug kBugs[] = {
      "Absences.SitesAtRandom"},
     {"SilentSenderOwesBacklog", "a node with a known backlog is preferred to a complete one", 0,
      "Absences.SitesAtRandom"},
+    {"VanishedQueueWasDelivered", "a queue that is gone counts as delivered", 0,
+     "Absences.HandoffAtRandom"},
     // Engine adapter.
     {"PendingForgottenOnStepDown", "a deposed leader does not fail pending requests", 0,
      "All/RaftTraps.DoNotCloseWithGuards/LeadershipLostWhileCommandsWait"},

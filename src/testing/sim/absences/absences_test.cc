@@ -14,6 +14,7 @@
 
 #include "base/log.h"
 #include "testing/sim/absences/copy_scenario.h"
+#include "testing/sim/absences/handoff_scenario.h"
 #include "testing/sim/absences/leader_scenario.h"
 #include "testing/sim/absences/scenario.h"
 #include "testing/sim/absences/site_scenario.h"
@@ -219,6 +220,11 @@ TEST(Absences, SitesAtRandom) {
       {"site outage", "a gateway restarts after the wait", "a node restarts after the wait",
        "a gateway restarts during the wait", "a node restarts during the wait",
        "a backlog was judged beside a dead host", "a complete node was judged after the wait"});
+}
+
+TEST(Absences, HandoffAtRandom) {
+  ExpectReached(RunWorlds(60, [](SimWorld& world) { HandoffScenario(world).Run(); }),
+                {kHandoffFaultNames.begin(), kHandoffFaultNames.end()});
 }
 
 TEST(Absences, DeletesAtRandom) {

@@ -86,7 +86,8 @@ class OwedChecker {
                                          : "an owed copy was judged around an election");
         if (is_admitted) Judge(host, id, "gets clients", LimitOfClients(host, id));
         if (is_read) Judge(host, id, "is read", LimitOfReads(host, id));
-        if (MayStandIn(host, id)) Judge(host, id, "may stand in", nullptr);
+        if (cluster_.MayStandIn(host, id, history.changed_at))
+          Judge(host, id, "may stand in", nullptr);
       }
     }
     CheckNoPointIsLost();
@@ -195,18 +196,6 @@ class OwedChecker {
     const model::Cluster& metadata = cluster_.cluster();
     return hosts_[&host].is_fit && !IsFilled(metadata, host, shard) &&
            (shard != ShardId() || !model::PlacementOf(metadata).MarksOf(host.id).is_draining);
-  }
-
-  /// As `maintenance start` would judge it, if it was called at the host's return.
-  [[nodiscard]] bool MayStandIn(const SimHost& host, ShardId id) const {
-    if (cluster_.leader() == 0) return false;
-    const auto report = cluster_.report();
-    const auto metadata = cluster_.metadata();
-    const supervisor::fitness::Judge judge(
-        {*report, *metadata, cluster_.wall_now(), hosts_.at(&host).changed_at});
-    const supervisor::fitness::JudgedShard judged = judge.OfShard(id);
-    const supervisor::fitness::JudgedCopy* copy = judged.Find(host.id);
-    return copy != nullptr && IsFit(copy->conditions, supervisor::fitness::Purpose::kStandIn);
   }
 
   // These two return the stated rule that lets the owed node serve, or null.

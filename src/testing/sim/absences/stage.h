@@ -6,6 +6,7 @@
 // Layer: testing/sim. Use it from a thread of a FiberScheduler.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -34,6 +35,15 @@ class Stage : public SupervisedCluster {
     while (hosts.size() < count) StartHost();
     for (SimHost& each : hosts) AddData(each);
     for (std::size_t i = 0; i < count; ++i) AddReplicated({host(i).id, host(i + 1).id});
+  }
+  /// As `maintenance start` would judge it, if it was called at `since`.
+  [[nodiscard]] bool MayStandIn(const SimHost& of, ShardId id, std::optional<Instant> since) const {
+    if (leader() == 0) return false;
+    const auto census = report();
+    const auto judged =
+        supervisor::fitness::Judge({*census, cluster(), wall_now(), since}).OfShard(id);
+    const supervisor::fitness::JudgedCopy* copy = judged.Find(of.id);
+    return copy != nullptr && IsFit(copy->conditions, supervisor::fitness::Purpose::kStandIn);
   }
   void ExpectAllReady() {
     for (const SimHost& each : hosts) {

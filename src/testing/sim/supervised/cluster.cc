@@ -336,11 +336,7 @@ void SupervisedCluster::HandOff(SimHost& sender) {
     SimHost& target = node(key.first);
     if (queue.points.empty() || (target.takes_writes() && now() < target.takes_handoff_from))
       continue;
-    const bool is_delivered = target.takes_writes() && target.Write(key.second, queue.points);
-    ++(is_delivered ? queue.counters.succeeded : queue.counters.failed);
-    if (is_delivered) {
-      queue.counters.bytes_read += std::exchange(queue.points, {}).size() * sender.point_bytes;
-    }
+    sender.Deliver(target, key.second, queue.points);
   }
 }
 

@@ -109,6 +109,7 @@ datanode::NodeStatistics SimHost::Statistics() const {
   datanode::NodeStatistics statistics{{State::kListed, {}, ""}};
   statistics.clock = world_.clock().WallNow();
   statistics.started = started_;
+  statistics.handoff_writes = handoff_writes_;
   statistics.write_errors = statistics.points_offered = rejected_writes_;
   for (const auto& [shard, copy] : copies) {
     if (copy.opened == Opening::kFails) continue;
@@ -160,14 +161,28 @@ bool SimHost::Write(ShardId shard, const PointSet& points) {
 
 void SimHost::Enqueue(NodeId target, ShardId shard, const PointSet& points) {
   SimQueue& queue = queues[{target, shard}];
-  queue.points |= points;
+  ++handoff_writes_;
+  ++queue.counters.writes;
+  queue.counters.points_written += points.size();
   queue.counters.bytes_written += points.size() * point_bytes;
-  queue.counters.disk_bytes += points.size() * (point_bytes + datanode::kQueueFrameBytes);
+  if (is_handoff_full) return;
+  queue.points |= points;
+  queue.counters.disk_bytes += points.size() * point_bytes + datanode::kQueueFrameBytes;
+}
+
+void SimHost::Deliver(SimHost& target, ShardId shard, PointSet points) {
+  SimQueue& queue = queues[{target.id, shard}];
+  const bool is_delivered = target.takes_writes() && target.Write(shard, points);
+  ++(is_delivered ? queue.counters.succeeded : queue.counters.failed);
+  if (!is_delivered) return;
+  queue.counters.points_read += points.size();
+  queue.counters.bytes_read += points.size() * point_bytes;
+  queue.points -= points;
 }
 
 void SimHost::StartNode(bool is_quick) {
   started_ = world_.clock().WallNow();
-  rejected_writes_ = 0;
+  rejected_writes_ = handoff_writes_ = 0;
   for (auto& [shard, copy] : copies) {
     copy.replayed = copy.cached();
     copy.counters = {.cache_writes = copy.replayed};

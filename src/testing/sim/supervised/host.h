@@ -74,6 +74,7 @@ class SimHost {
   bool is_polling = false;    ///< Newer metadata is on its way.
   bool fails_next_write = false;
   bool is_full = false;
+  bool is_handoff_full = false;  ///< Its queues count the writes that they cannot store.
   bool rejects_uploads = false;  ///< For another reason.
   bool hides_queues = false;
   unsigned incoming_copies = 0;  ///< While it receives one, it lists no shards.
@@ -112,6 +113,8 @@ class SimHost {
   /// Creates the copy if necessary. Returns false if the disk is full, or the copy failed to open.
   bool Write(ShardId shard, const PointSet& points);
   void Enqueue(NodeId target, ShardId shard, const PointSet& points);
+  /// One attempt to send these queued points.
+  void Deliver(SimHost& target, ShardId shard, PointSet points);
 
   /// Returns when the node answers, which it does at once if it `is_quick`.
   void StartNode(bool is_quick = false);
@@ -140,7 +143,8 @@ class SimHost {
   const std::string name_;
   Stage stage_ = Stage::kEnded;
   WallTime started_{};
-  std::uint64_t rejected_writes_ = 0;  ///< By the present process.
+  std::uint64_t rejected_writes_ = 0;  ///< These two count for the present process.
+  std::uint64_t handoff_writes_ = 0;
   bool is_attached_ = false;
   bool is_paused_ = false;
   bool is_cut_ = false;
