@@ -49,6 +49,23 @@ class CatchingUp(VolumeCase):
             self.assertEqual(numbers_on(stopped), list(range(written)))
             self.assertEqual(self.readiness(stopped.tcp), "ok")
 
+    def test_an_owner_that_is_drained_while_it_catches_up_is_not_the_donor(self):
+        self.cluster = self.enterContext(kit.Cluster(1))
+        slow = data_node.Settings(extra={"hinted-handoff": {"retry-interval": "40s", "retry-max-interval": "40s"}})
+        behind, complete = self.cluster.begin(2, settings=slow)
+        complete.write(DATABASE, lines(range(60)), consistency="all")
+        heir = self.cluster.new_data(slow)
+        self.cluster.must("add-data", heir.start().tcp)
+        self.cluster.let_the_leader_see()
+        behind.stop()
+        complete.write(DATABASE, lines(range(60, 251)))
+        behind.start()
+        self.wait_readiness(behind, "catching-up")
+        self.cluster.must("drain", behind.tcp, "-y")
+        pc.wait_for("the new owner joins", lambda: heir in self.cluster.shards(DATABASE)[1], 30, 0.05)
+        self.assertEqual((len(numbers_on(heir)), len(numbers_on(behind))), (251, 60))
+        self.assertEqual(self.readiness(heir.tcp), "ok")
+
     def test_a_node_that_restarts_just_after_add_data_is_not_ready_before_its_handoff(self):
         self.cluster = self.enterContext(kit.Cluster(1))
         slow = data_node.Settings(announce_interval="3s", extra={
