@@ -89,7 +89,7 @@ constexpr Bug kBugs[] = {
      "Absences.LeadersAtRandom"},
     {"LateWriteIsDebt", "a new leader takes any queue for a node that once restarted for a debt", 0,
      "Absences.LeadersAtRandom"},
-    {"BehindDonorIsFresh", "a copy joins unmarked, although its donor is catching up", 0,
+    {"BehindDonorIsFresh", "a copy that is catching up fills a new owner unnoticed", 0,
      "Absences.LeadersAtRandom"},
     {"EachRestartWaitsAnew", "each restart waits ten more minutes for a sender that stays off", 0,
      "Absences.SitesAtRandom"},

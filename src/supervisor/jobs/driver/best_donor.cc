@@ -6,6 +6,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/planted.h"
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
 #include "supervisor/fitness/judge.h"
@@ -27,6 +28,7 @@ std::uint64_t KnownMissingValues(const model::ShardVerdict* verdict, NodeId node
 }
 
 bool IsBehind(const fitness::JudgedShard& shard, NodeId node) {
+  if (PLANTED(BehindDonorIsFresh)) return false;
   const fitness::JudgedCopy* copy = shard.Find(node);
   return copy != nullptr &&
          copy->conditions.HasAny({fitness::Condition::kBehind, fitness::Condition::kJoining});

@@ -7,7 +7,6 @@
 // For example, an upload takes 200 s, and clients write at a quarter of merge-write-rate. Rounds
 // that compare then take 50 s, 12 s and 3 s. After one more check of the upload, a tail takes 1 s.
 // The destination joins, and lacks only the points of that second until kAdmit has sent them.
-#include "base/planted.h"
 #include "supervisor/jobs/steps/step_replay.h"
 
 namespace almanac::supervisor {
@@ -74,7 +73,7 @@ StepReplay::Lag StepReplay::SendTails(NodeId donor, const ShardObservation* merg
     const bool is_idle = merge == nullptr && !memory_.is_busy;
     const ShardObservation* tail = is_idle ? Ask(send, {Code::kUnlisted}) : Ask(send);
     if (tail == nullptr) return Lag::kInProgress;
-    if (tail->is_donor_behind && !PLANTED(BehindDonorIsFresh)) return Lag::kBehind;
+    if (tail->is_donor_behind) return Lag::kBehind;
     if (IsOutrun(*tail) || (previous > kLongTail && LagsBy(*tail, previous))) return Lag::kBehind;
     if (!LagsBy(*tail, kShortTail)) return Lag::kShort;
     if (tails >= kTailsMax) return LagsBy(*tail, kJoinLagMax) ? Lag::kBehind : Lag::kShort;
