@@ -1,13 +1,11 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""What clients of the shipped load balancer see during a fault, on three hosts with systemd and real data nodes."""
+"""What clients of the floating address see during a fault, on three hosts with systemd and real data nodes."""
 import concurrent.futures
 import contextlib
 import http.client
 import itertools
 import json
-import re
-import subprocess
 import sys
 import tempfile
 import threading
@@ -20,12 +18,13 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tests/image"))
 
+import floating_address  # noqa: E402
 import production_test  # type: ignore[import]  # noqa: E402
-from refusal_kit import NAMES, Client, Request, ThreeHosts, others  # type: ignore[import]  # noqa: E402
+from refusal_kit import NAMES, Client, Request, ThreeHosts, network, others  # type: ignore[import]  # noqa: E402
 
 import process_cluster as pc  # noqa: E402  # isort: skip
 
-BALANCER = "localhost"
+BALANCER = floating_address.ADDRESS
 OUTAGE_SECONDS = 40
 LEADERS_HOST_GOAL_SECONDS = 6.5
 #: The shipped telegraf.conf has the first timeout.
@@ -46,7 +45,8 @@ class Clients:
 
     def _post(self, host: str, path: str, body: str, timeout: float, **parameters: str) -> Any:
         target = f"{path}?{urllib.parse.urlencode({'db': self.database, **parameters})}"
-        status, _, reply = pc.request(host + ":8086", "POST", target, body, Client(host).headers, timeout)
+        port = floating_address.PORT if host == BALANCER else 8086
+        status, _, reply = pc.request(f"{host}:{port}", "POST", target, body, Client(host).headers, timeout)
         if status not in (200, 204) or b'"error"' in reply:
             raise ValueError(f"{status} {reply[:100]!r}")
         return reply and json.loads(reply)["results"][0]
@@ -109,16 +109,13 @@ class Clients:
 
 
 class WithGateways(ThreeHosts):  # type: ignore[misc]
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        floating_address.set_up(cls.hosts, Path(cls.enterClassContext(tempfile.TemporaryDirectory())))
+
     def setUp(self) -> None:
         self.prepare_gateways()
-        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        files = self.hosts["db1"].root / "etc/influxdb"
-        (folder / "host.pem").write_text((files / "host.crt").read_text() + (files / "host.key").read_text())
-        (folder / "authority.pem").write_text((files / "authority.pem").read_text())
-        text = (ROOT / "deploy/haproxy.cfg").read_text().replace("/etc/haproxy", str(folder))
-        (folder / "haproxy.cfg").write_text(re.sub(r"\b(?:data|meta)(\d)", r"db\1", text))
-        proxy = self.enterContext(subprocess.Popen(["haproxy", "-q", "-db", "-f", folder / "haproxy.cfg"]))
-        self.addCleanup(proxy.kill)
         self.wait_ok()
 
     def prepare_gateways(self) -> None:
@@ -133,6 +130,10 @@ class WithGateways(ThreeHosts):  # type: ignore[misc]
                        for name in NAMES)
         pc.wait_for("the status is OK", is_ok, 400, 2)
 
+    def cut_power(self, name: str) -> None:
+        super().cut_power(name)
+        network.run("nsenter", f"--net={self.hosts[name].namespace}", "ip", "address", "flush", "to", BALANCER)
+
     def lead_with_first_server(self) -> str:
         first = str(json.loads(pc.request("db1:8088", "GET", "/status")[2])["metaAddrs"][0].partition(":")[0])
         if first != self.leader():
@@ -140,10 +141,11 @@ class WithGateways(ThreeHosts):  # type: ignore[misc]
         return first
 
     def measure(self, name: str, fault: Callable[[str], object]) -> None:
-        """The worst host suffers the fault: it leads, has a replica, and is the first that the data nodes ask."""
+        """The worst host suffers the fault: it leads, has a replica and the address, and the nodes ask it first."""
         victim = self.lead_with_first_server()
         Client("db1").query(f"CREATE DATABASE {name} WITH REPLICATION 2")
         self.hosts["db1"].shell(f"influxd-ctl placement together -db {name} -on {victim}:8088,{others(victim)[0]}:8088")
+        floating_address.move_to(self.hosts, victim)
         clients = Clients(name)
         pc.wait_for("the load balancer serves", clients.write, 60, 0.5)
         with clients.running():
@@ -228,4 +230,5 @@ class WithoutGateways(WithGateways):
 
 
 if __name__ == "__main__":
-    production_test.main(production_test.REQUIRED + "apt-get -q install -y --no-install-recommends curl\n")
+    production_test.main(production_test.REQUIRED +
+                         f"apt-get -q install -y --no-install-recommends curl {floating_address.PACKAGES}\n")
