@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The sub-commands of almanac-bench that measure whole servers, and the state in one process. Each
-// prints its figures and returns the exit status; docs/benchmarks.md says what they mean.
+// prints its figures and returns the exit status; docs/internals/benchmarks.md says what they mean.
 //
 // Layer: bench.
 #pragma once

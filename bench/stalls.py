@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs large operations on three local servers, and reports what each costs and whom it holds up.
 
-docs/benchmarks.md describes the method.
+docs/internals/benchmarks.md describes the method.
 """
 import argparse
 import contextlib

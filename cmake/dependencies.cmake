@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 #
-# Every library we use, all from the distribution's packages (see docs/decisions).
+# Every library we use, all from the distribution's packages (see docs/internals/decisions).
 
 find_package(Threads REQUIRED)
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)

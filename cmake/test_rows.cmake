@@ -5,7 +5,7 @@
 #
 # almanac_test_row(NAME TIER tier... TIMEOUT seconds COMMAND word... [ARGS word...] [PRESETS preset...] [LABELS ...]
 #                  [ENVIRONMENT ...] [PROCESSORS count] [RUN_SERIAL] [LOCK name] [MAY_SKIP] [FOLDER name])
-#   TIER is quick, slow, real, ci, release or all (docs/testing.md#tiers). PRESETS are the builds whose tiers include
+#   TIER is quick, slow, real, ci, release or all (docs/internals/testing.md#tiers). PRESETS are the builds whose tiers include
 #   the test; the default is release. ARGS follow the command. Tests with the same LOCK run one at a time. With
 #   MAY_SKIP, the exit status 77 means skipped. FOLDER replaces the calling folder as the test's part of a full run.
 #   With the label `static`, the release check also runs the test with the static programs.

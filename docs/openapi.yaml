@@ -2369,7 +2369,7 @@ components:
             required: [id, tcp_address, http_address, state, shards, bytes]
             properties:
               state: {enum: [up, busy, hung, draining, full, refused, down]}
-              conditions: {type: array, items: {type: string}, description: As docs/conditions.md names them.}
+              conditions: {type: array, items: {type: string}, description: As docs/internals/conditions.md names them.}
               gateway: {type: boolean, description: Present if its last response to a ping came through a gateway.}
               unfit_for_clients: {type: string, description: The worst of its conditions that bar clients. Absent if none does.}
               problem: {type: string}

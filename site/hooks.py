@@ -8,6 +8,7 @@ These hooks therefore render them with markdown-it.
 import collections
 import importlib
 import json
+import posixpath
 import re
 from pathlib import Path
 from typing import Any
@@ -22,14 +23,19 @@ PART_WEIGHTS = {"Start": 0.7, "Reference": 0.55, "Internals": 0.25, "Develop": 0
 BACKGROUND_WEIGHT = 0.2
 
 
+def menu_of(pages: str, folder: str) -> dict[str, list[dict[str, str]]]:
+    """Each heading of the folder's index becomes a part of its menu, with the links that begin its list items."""
+    index = Path(pages, folder, "README.md").read_text(encoding="utf-8")
+    return {part.splitlines()[0]: [{title: posixpath.normpath(f"{folder}/{path}")}
+                                   for title, path in re.findall(r"(?m)^- \[(.+?)\]\((.+?)\)", part)]
+            for part in index.split("\n## ")[1:]}
+
+
 def on_config(config: Any) -> None:
-    """Each heading of the manual's index becomes a part of the menu, with the links that begin its list items."""
-    index = Path(config["docs_dir"], "docs/README.md").read_text(encoding="utf-8")
-    config["nav"] = []
-    for part in index.split("\n## ")[1:]:
-        links = re.findall(r"(?m)^- \[(.+?)\]\((.+?)\)", part)
-        pages = [{title: f"docs/{path}".removeprefix("docs/../")} for title, path in links]
-        config["nav"].append({part.splitlines()[0]: pages})
+    """MkDocs has one menu. The theme shows the operators' parts of it, or the contributors'."""
+    manual, internals = (menu_of(config["docs_dir"], folder) for folder in ("docs", "docs/internals"))
+    config["nav"] = [{title: pages} for title, pages in (manual | internals).items()]
+    config["extra"]["internal_parts"] = list(internals)
 
 
 def site_link(target: str) -> str:

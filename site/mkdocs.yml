@@ -1,7 +1,8 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 #
-# The manual as a site. Run `./dev docs`, which collects the pages first. The menu comes from docs/README.md.
+# The manual as a site. Run `./dev docs`, which collects the pages first. The menus come from
+# docs/README.md and docs/internals/README.md.
 site_name: Almanac
 docs_dir: !ENV ALMANAC_SITE_PAGES
 # A browser that opens the files without a server needs links to files.

@@ -117,7 +117,7 @@ inline constexpr std::size_t kClientsMax = 65536;
 inline constexpr std::size_t kOutcomesMax = 65536;
 inline constexpr std::chrono::hours kClientIdleMax{1};
 /// No limit drops a client that was used within this much cluster time: its first command may still
-/// be on its way a second time (docs/decisions/0015).
+/// be on its way a second time (docs/internals/decisions/0015).
 inline constexpr std::chrono::minutes kClientKeptMin{2};
 /// Until when after the first attempt a client sends its sequence 1 again. The rest is for clocks
 /// that are corrected, and for copies that are late.

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Bugs that are planted on purpose, to see that the simulation catches them: one at a time, and
-// only in a test that is built for it. docs/testing.md says how to add one.
+// only in a test that is built for it. docs/internals/testing.md says how to add one.
 //
 // Layer: base. In .cc files only: a test links other objects of these, never other headers.
 #pragma once

@@ -4,7 +4,7 @@
 // The names of the files in which a member keeps its Raft state, and the way back when they are
 // lost: known here, so that the meta directory can tell them from everything else.
 //
-// Layer: consensus. docs/storage_format.md has what is inside.
+// Layer: consensus. docs/internals/storage_format.md has what is inside.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 //
 // node.json: who this node is, and whether it belongs to a group (contracts 14).
 //
-// Layer: store. docs/storage_format.md has an example.
+// Layer: store. docs/internals/storage_format.md has an example.
 #pragma once
 
 #include <optional>

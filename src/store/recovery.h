@@ -4,7 +4,7 @@
 // What a recovery makes of a cluster that lost its quorum for good (contracts 20), and the file
 // that says how far one is.
 //
-// Layer: store. docs/storage_format.md has an example of the file.
+// Layer: store. docs/internals/storage_format.md has an example of the file.
 #pragma once
 
 #include <cstdint>

@@ -7,7 +7,7 @@ add_subdirectory(sim)
 almanac_test(storage_format_test PROGRAM state_tests
   SOURCES storage_format_test.cc
   DEPS almanac_raft_log almanac_raft_snapshot almanac_store almanac_testing
-  DEFINITIONS ALMANAC_STORAGE_FORMAT="${CMAKE_SOURCE_DIR}/docs/storage_format.md")
+  DEFINITIONS ALMANAC_STORAGE_FORMAT="${CMAKE_SOURCE_DIR}/docs/internals/storage_format.md")
 add_subdirectory(cluster)
 add_subdirectory(data_node)
 add_subdirectory(kits)

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Scales the deadlines that only detect a hang (docs/testing.md#deadlines).
+// Scales the deadlines that only detect a hang (docs/internals/testing.md#deadlines).
 //
 // Layer: testing.
 #pragma once

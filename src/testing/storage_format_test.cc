@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The examples in docs/storage_format.md are what the programs write, byte by byte, and what they
-// read back.
+// The examples in docs/internals/storage_format.md are what the programs write, byte by byte, and
+// what they read back.
 #include <gtest/gtest.h>
 
 #include <algorithm>

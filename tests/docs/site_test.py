@@ -70,6 +70,18 @@ class Site(unittest.TestCase):
                     broken.append((path.name, name, anchor))
         self.assertEqual(broken, [])
 
+    def test_operators_and_contributors_each_have_their_own_menu(self):
+        def menu(page):
+            self.browser.driver.get((self.site / page).as_uri())
+            return self.browser.texts("nav summary"), self.browser.texts("nav .other")
+
+        for page in ("docs/internals/index.html", "docs/internals/decisions/0002-immutable-state.html",
+                     "CONTRIBUTING.html"):
+            self.assertEqual(menu(page), (["Internals", "Develop"], ["Almanac manual"]), page)
+        for page in ("docs/index.html", "docs/backup.html", "search.html"):
+            parts, other = menu(page)
+            self.assertEqual((parts[0], parts[-1], other), ("Start", "Reference", ["Notes for contributors"]), page)
+
     def test_the_page_of_the_api_has_every_route(self):
         page = (self.site / "docs/http_api.html").read_text()
         self.assertEqual(page.count("<h4"),

@@ -21,7 +21,7 @@ namespace {
 
 using namespace consensus::raft;
 
-// docs/storage_format.md
+// docs/internals/storage_format.md
 constexpr std::size_t kHeaderChecksumAt = 96;
 constexpr std::size_t kFrameBodyBytesAt = 8;
 constexpr std::size_t kFrameBodyChecksumAt = 52;

@@ -58,8 +58,8 @@ class Packages(unittest.TestCase):
         self.assertRegex((path / "etc/passwd").read_text(), "^influxdb:")
         self.assertEqual(stat.S_IMODE((path / CONFIG).stat().st_mode), 0o640)
         source = Path(harness.ROOT)
-        for page in source.glob("docs/*.md"):
-            self.assertTrue((path / "usr/share/doc/almanac-meta" / page.name).is_file(), page)
+        for page in source.glob("docs/**/*.md"):
+            self.assertTrue((path / "usr/share/doc/almanac-meta" / page.relative_to(source / "docs")).is_file(), page)
         for proto in source.glob("proto/almanac/*.proto"):
             self.assertTrue((path / "usr/share/almanac/proto/almanac" / proto.name).is_file(), proto)
         for name in ("alerts.yml", "dashboard.json"):

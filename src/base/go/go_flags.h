@@ -5,7 +5,7 @@
 // parsing stops at the first argument that is no flag, and the error texts that scripts know.
 //
 // Layer: base. No library of the distribution stops at the first argument and has these texts
-// (docs/decisions).
+// (docs/internals/decisions).
 #pragma once
 
 #include <functional>

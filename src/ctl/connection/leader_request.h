@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The tool's one way to the leader: decides whether a request is repeated, at which server, and for
-// how long (docs/decisions/0056). Commands use it through Invocation::Send().
+// how long (docs/internals/decisions/0056). Commands use it through Invocation::Send().
 //
 // Layer: ctl.
 #pragma once

@@ -6,4 +6,4 @@ almanac_library(supervisor_fitness SOURCES claims.cc fit_shards.cc judge.cc live
 almanac_test(fitness_test PROGRAM shard_tests
   SOURCES catching_up_test.cc readiness_test.cc standing_test.cc table_test.cc
   DEPS almanac_supervisor_fitness almanac_testing
-  DEFINITIONS ALMANAC_CONDITIONS_PAGE="${CMAKE_SOURCE_DIR}/docs/conditions.md")
+  DEFINITIONS ALMANAC_CONDITIONS_PAGE="${CMAKE_SOURCE_DIR}/docs/internals/conditions.md")

@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The table of conditions: what can be wrong with a data node or with its copy of a shard, and for
-// which purposes each condition makes it unfit. docs/conditions.md prints it. judge.h derives the
-// conditions.
+// which purposes each condition makes it unfit. docs/internals/conditions.md prints it. judge.h
+// derives the conditions.
 //
 // Layer: supervisor/fitness. Pure.
 #pragma once

@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Runs every command that touches data nodes in every condition of a node. See docs/simulation.md."""
+"""Runs every command that touches data nodes in every condition of a node. See docs/internals/simulation.md."""
 import argparse
 import collections
 import fnmatch

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Shows that the tests catch every planted bug (docs/simulation.md).
+// Shows that the tests catch every planted bug (docs/internals/simulation.md).
 //
 //   cluster_teeth_test                     all bugs, and the controls without a bug
 //   cluster_teeth_test BUG|none [SEED]     all output of one bug's run, or of one seed

@@ -3,7 +3,8 @@
 //
 // The bytes of a log segment: its header, and the frames behind it, one for each write.
 //
-// Layer: consensus/raft/log. Pure functions; docs/storage_format.md has the same byte by byte.
+// Layer: consensus/raft/log. Pure functions; docs/internals/storage_format.md has the same byte by
+// byte.
 //
 // A segment is made of zeroes, durably, before its name appears; so whatever a power cut kept from
 // being written reads as zeroes, in whole sectors. A frame carries enough to tell that from rot:

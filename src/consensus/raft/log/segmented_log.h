@@ -4,7 +4,8 @@
 // The durable log in files: preallocated segments of checksummed frames, one write and one
 // fdatasync for each Write().
 //
-// Layer: consensus/raft/log. docs/storage_format.md describes files, recovery and what is refused.
+// Layer: consensus/raft/log. docs/internals/storage_format.md describes files, recovery and what is
+// refused.
 #pragma once
 
 #include <cstdint>

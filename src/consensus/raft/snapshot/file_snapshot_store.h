@@ -3,7 +3,7 @@
 //
 // Snapshots in files, one each: temporary name, sync, rename, directory sync.
 //
-// Layer: consensus/raft/snapshot. docs/storage_format.md describes the files.
+// Layer: consensus/raft/snapshot. docs/internals/storage_format.md describes the files.
 #pragma once
 
 #include <cstdint>

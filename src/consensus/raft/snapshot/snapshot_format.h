@@ -4,7 +4,7 @@
 // The bytes of a snapshot file: header, chunks, trailer, each with its own checksum, so that rot is
 // found where it is.
 //
-// Layer: consensus/raft/snapshot. Pure; docs/storage_format.md has the same byte by byte.
+// Layer: consensus/raft/snapshot. Pure; docs/internals/storage_format.md has the same byte by byte.
 #pragma once
 
 #include <cstdint>

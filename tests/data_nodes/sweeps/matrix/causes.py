@@ -321,7 +321,7 @@ def _must_succeed(world: World, template: str, has_begun: Callable[[], object]) 
     def judge() -> None:
         status, output = world.finish(tool)
         if status != 0 and world.is_forced and template.startswith("restore -merge"):
-            status, output = world.run(template)  # docs/conditions.md: -force does not wait for a merge.
+            status, output = world.run(template)  # docs/internals/conditions.md: -force does not wait for a merge.
         if status != 0:
             world.breach("other-command", f"{template.split()[0]} exited with {status}: {output[-400:]}")
     world.endings.append(judge)

@@ -16,7 +16,7 @@ from matrix.cells import CELLS
 
 def gaps(bin_dir: str) -> list[str]:
     text = subprocess.run([os.path.join(bin_dir, "influxd-ctl"), "help"], capture_output=True, text=True, timeout=60)
-    manual = Path(scenario.ROOT, "docs", "conditions.md").read_text(encoding="utf-8")
+    manual = Path(scenario.ROOT, "docs/internals/conditions.md").read_text(encoding="utf-8")
     return [
         *compare("command", re.findall(r"^    ([a-z][a-z-]+) ", text.stdout + text.stderr, re.MULTILINE),
                  {line.split()[0] for row in commands.COMMANDS for line in row.lines}, commands.EXEMPT),

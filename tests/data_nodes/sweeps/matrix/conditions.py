@@ -14,7 +14,7 @@ from matrix.world import Setup, World
 class Condition:
     name: str
     cause: Callable[[World, Node], object]
-    #: The rows of the tables in docs/conditions.md that it brings about.
+    #: The rows of the tables in docs/internals/conditions.md that it brings about.
     covers: tuple[str, ...] = ()
     setup: Setup = dataclasses.field(default_factory=Setup)
     #: The cluster is healthy, so every command must succeed.
@@ -71,7 +71,7 @@ CONDITIONS = [
     Condition("during-merge", causes.during_merge, ("claimed",), needs_all=True),
 ]
 
-#: The rows of the tables in docs/conditions.md that no column brings about, with the reason.
+#: The rows of the tables in docs/internals/conditions.md that no column brings about, with the reason.
 EXEMPT = {
     "overdue": "arises only after 10 minutes of `catching-up`, and no setting shortens that",
     "refused": "needs a cluster with authentication; such a node is also `down`, and secret_change_test.py has it",
