@@ -30,12 +30,12 @@ class ShardLoad {
  public:
   ShardLoad(const datanode::Client& client, Store& store, const ShardFileOptions& options,
             std::vector<ShardToLoad>& shards, std::vector<SkippedCopy>* skipped,
-            datanode::UploadInterrupter& interrupter)
+            datanode::UploadInterrupter* interrupter)
       : client_(client.With(stop_.get_token())),
         store_(store),
         options_(options),
         shards_(shards),
-        guard_{.interrupter = &interrupter},
+        guard_{.interrupter = interrupter},
         skipped_(skipped) {
     for (const ShardToLoad& shard : shards) {
       for (const std::string& owner : shard.owners) is_busy_[owner] = false;
@@ -222,9 +222,10 @@ class ShardLoad {
 }  // namespace
 
 Status LoadShards(const datanode::Client& client, Store& store, const ShardFileOptions& options,
-                  std::vector<ShardToLoad>& shards, const LoadSupervisor& supervise,
-                  std::vector<SkippedCopy>* skipped, datanode::UploadInterrupter& interrupter) {
-  return ShardLoad(client, store, options, shards, skipped, interrupter).Run(supervise);
+                  std::vector<ShardToLoad>& shards, const LoadControl& control,
+                  std::vector<SkippedCopy>* skipped) {
+  return ShardLoad(client, store, options, shards, skipped, control.interrupter)
+      .Run(control.supervise);
 }
 
 }  // namespace almanac::backup

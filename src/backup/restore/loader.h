@@ -52,14 +52,20 @@ struct LoadProgress {
 /// which this process has the exclusive right to work on the restore. An error stops the load.
 using LoadSupervisor = std::function<Result<Deadline>(const LoadProgress&)>;
 
+/// How the caller of LoadShards() follows and interrupts the load.
+struct LoadControl {
+  LoadSupervisor supervise;
+  /// An upload that it cuts is repeated, without a limit.
+  datanode::UploadInterrupter* interrupter = nullptr;
+};
+
 /// Uploads each shard to its owners, and replaces any copy that an owner already has. It stops at
 /// the first copy that fails repeatedly, and at once if a node hangs. The error is kCorrupt only
 /// for a damaged archive, and kPrecondition if a node refuses a copy. If `skipped` is not null, two
 /// failures are added to it and do not stop the load: an unusable archive, and a copy that a node
-/// has refused and removed. An upload that `interrupter` cuts is repeated, without a limit.
+/// has refused and removed.
 [[nodiscard]] Status LoadShards(const datanode::Client& client, Store& store,
                                 const ShardFileOptions& options, std::vector<ShardToLoad>& shards,
-                                const LoadSupervisor& supervise, std::vector<SkippedCopy>* skipped,
-                                datanode::UploadInterrupter& interrupter);
+                                const LoadControl& control, std::vector<SkippedCopy>* skipped);
 
 }  // namespace almanac::backup

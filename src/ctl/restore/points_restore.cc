@@ -318,15 +318,15 @@ class PointsRestoreRun {
     datanode::UploadInterrupter interrupter(environment.clock);
     const auto suspend = std::bind_front(&datanode::UploadInterrupter::Suspend, &interrupter);
     const auto intercepted = environment.on_suspend ? environment.on_suspend(suspend) : nullptr;
-    const Status loaded = backup::LoadShards(
-        client_, *saved_.store, options_, shards,
-        [&](const backup::LoadProgress& progress) -> Result<Deadline> {
-          report.Show(ProgressOfLoad("Loaded", progress, shards.size()));
-          held = meta_.Renew();
-          if (!held) return Fail(ErrorCode::kClosed, "");
-          return meta_.held_until();
-        },
-        skips_errors_ ? &skipped_ : nullptr, interrupter);
+    const auto supervise = [&](const backup::LoadProgress& progress) -> Result<Deadline> {
+      report.Show(ProgressOfLoad("Loaded", progress, shards.size()));
+      held = meta_.Renew();
+      if (!held) return Fail(ErrorCode::kClosed, "");
+      return meta_.held_until();
+    };
+    const Status loaded =
+        backup::LoadShards(client_, *saved_.store, options_, shards, {supervise, &interrupter},
+                           skips_errors_ ? &skipped_ : nullptr);
     if (!held || loaded) return held;
     is_damaged_ = loaded.error().code == ErrorCode::kCorrupt;
     is_refused_ = loaded.error().code == ErrorCode::kPrecondition;

@@ -264,6 +264,19 @@ std::string AdviceOnDeletes(const model::Cluster& cluster, const std::vector<Sha
          "stopped, that shard has lost nothing: restore nothing, and run give-up-shards for it; ";
 }
 
+/// Replaces the advice on unavailable shards, the last of `reasons`, if other nodes have copies.
+void AdviseRescues(const supervisor::CensusReport& report, bool are_nodes_down,
+                   std::vector<HealthReason>* reasons) {
+  const std::vector<std::string> rescues = supervisor::RescueCommands(report);
+  if (rescues.empty()) return;
+  HealthReason& unavailable = reasons->back();
+  std::ranges::copy(rescues, std::back_inserter(unavailable.commands));
+  unavailable.advice =
+      "nodes that are no owners have copies; unless the leader adopts them, merge them, which "
+      "also brings back points that were deleted on the owners only" +
+      std::string(are_nodes_down ? "; start the owners that are down" : "");
+}
+
 }  // namespace
 
 std::vector<HealthReason> ShardReasons(const supervisor::CensusReport& report) {
@@ -287,15 +300,7 @@ std::vector<HealthReason> ShardReasons(const supervisor::CensusReport& report) {
       first_step != nullptr ? first_step : AdviceOnUnavailableShards(report));
   if (tally.unavailable > 0)
     AdviseRestarts(report, supervisor::ShardHealth::kUnavailable, &reasons.back());
-  if (const std::vector<std::string> rescues = supervisor::RescueCommands(report);
-      !rescues.empty()) {
-    HealthReason& unavailable = reasons.back();
-    std::ranges::copy(rescues, std::back_inserter(unavailable.commands));
-    unavailable.advice =
-        "nodes that are no owners have copies; unless the leader adopts them, merge them, which "
-        "also brings back points that were deleted on the owners only" +
-        std::string(down.empty() ? "" : "; start the owners that are down");
-  }
+  AdviseRescues(report, !down.empty(), &reasons);
   add(tally.ownerless, "shards-ownerless", "no owner",
       "start the data node that holds the files, and the leader makes it the owner; if no node "
       "has them, restore the points from a backup");
