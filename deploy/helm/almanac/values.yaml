@@ -14,7 +14,7 @@ adminUser: admin
 
 meta:
   # Almanac has no public image. Build it, and push it to your registry.
-  image: almanac-meta:0.10.0
+  image: almanac-meta:0.11.0
   replicas: 3
   storage: 2Gi
   # Empty: the cluster's default class.
