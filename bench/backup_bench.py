@@ -20,7 +20,8 @@ import time
 import zlib
 from collections.abc import Callable
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "scripts", "lib"))
+ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path[:0] = [os.path.join(ROOT, folder) for folder in ("scripts/lib", "scripts/lib/nodes")]
 
 import data_node  # noqa: E402
 import process_cluster as pc  # noqa: E402

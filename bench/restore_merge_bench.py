@@ -12,7 +12,7 @@ from collections.abc import Callable
 
 from backup_bench import MEMORY_GOAL_MB, START, Bench, verdict
 
-import data_node  # In scripts/lib, which `backup_bench` has put on the path.
+import data_node  # In scripts/lib/nodes, which `backup_bench` has put on the path.
 import process_cluster as pc
 
 MEASUREMENTS, FIELDS, BATCH = 20, 5, 5000

@@ -19,7 +19,7 @@ from pathlib import Path
 import shell_blocks
 from shell_blocks import Block
 
-sys.path[:0] = [str(shell_blocks.ROOT / folder) for folder in ("scripts/lib", "tests/packages")]
+sys.path[:0] = [str(shell_blocks.ROOT / folder) for folder in ("scripts/lib", "scripts/lib/nodes", "tests/packages")]
 
 import scratch_root  # noqa: E402
 import single_node  # noqa: E402

@@ -16,7 +16,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "scripts/lib"))
+sys.path[:0] = [str(ROOT / folder) for folder in ("scripts/lib", "scripts/lib/nodes")]
 
 import gated_node  # noqa: E402
 import process_cluster as pc  # noqa: E402

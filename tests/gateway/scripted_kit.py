@@ -15,7 +15,7 @@ import threading
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts" / "lib"))
+sys.path[:0] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ("scripts/lib", "scripts/lib/nodes")]
 
 import process_cluster as pc  # noqa: E402
 from shard_rpc import encode  # noqa: E402

@@ -13,7 +13,7 @@ from pathlib import Path
 from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "scripts" / "lib"))
+sys.path.insert(0, str(ROOT / "scripts/lib/full_tier"))
 
 import full_tests  # noqa: E402
 from result_keys import Checkout  # noqa: E402

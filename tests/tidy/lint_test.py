@@ -11,8 +11,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-LINTER = ["scripts/lint", "scripts/lib/lint_cpp.py", "scripts/lib/lint_files.py", "scripts/lib/lint_released.py",
-          "scripts/lib/lint_tools.py"]
+LINTER = ["scripts/lint", *(str(path.relative_to(ROOT)) for path in ROOT.glob("scripts/lib/lint/*.py"))]
 
 CLEAN = {
     ".gitignore": "/build/\n",

@@ -29,7 +29,8 @@ import core
 import serverctl
 import wire
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "scripts", "lib"))
+sys.path += [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", folder)
+             for folder in ("scripts/lib", "scripts/lib/nodes")]
 from data_node import FIRST_MARKER, Settings  # noqa: E402
 from fake_data_node import FakeDataNode  # noqa: E402
 

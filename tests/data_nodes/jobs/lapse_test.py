@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""A host dies while its nodes keep compacting a large shard (scripts/lib/lapse.py)."""
+"""A host dies while its nodes keep compacting a large shard (scripts/lib/nodes/lapse.py)."""
 import os
 import threading
 import time

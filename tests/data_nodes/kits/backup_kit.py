@@ -17,7 +17,7 @@ from typing import Any
 import scenario
 from scenario import DAY, START, harness, pc
 
-import tsm_files  # In scripts/lib, which `scenario` has put on the path.
+import tsm_files  # In scripts/lib/nodes, which `scenario` has put on the path.
 
 WITH_DOUBTS = 3
 Values = dict[tsm_files.Place, tsm_files.Value]

@@ -26,7 +26,7 @@ import scenario
 from backup_kit import Values
 from scenario import START, harness, pc
 
-import s3_server  # In scripts/lib, which `scenario` has put on the path.
+import s3_server  # In scripts/lib/nodes, which `scenario` has put on the path.
 import tsm_files
 from s3_server import BUCKET, SECRET, Response
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 ROOT = str(Path(__file__).resolve().parents[3])
-sys.path[:0] = [os.path.join(ROOT, "scripts", "lib"), os.path.join(ROOT, "tests", "cluster")]
+sys.path[:0] = [os.path.join(ROOT, folder) for folder in ("scripts/lib", "scripts/lib/nodes", "tests/cluster")]
 
 import data_node  # noqa: E402
 import gated_node  # noqa: E402

@@ -10,7 +10,7 @@ from backup_kit import WITH_DOUBTS, back_up, metrics
 from restore_partial_test import FLOATS, cluster_with_types
 from scenario import DAY, START, data_node, pc
 
-import single_node  # In scripts/lib, which `scenario` has put on the path.
+import single_node  # In scripts/lib/nodes, which `scenario` has put on the path.
 
 DATABASE = "größe " + "d" * 100
 

@@ -17,7 +17,7 @@ import restore_kit as kit
 import scenario
 from scenario import data_node, pc, shard_load
 
-import shard_rpc  # In scripts/lib, which `scenario` has put on the path.
+import shard_rpc  # In scripts/lib/nodes, which `scenario` has put on the path.
 
 #: The first two bytes of the requests that wait for a shard's lock.
 NEED_THE_SHARD = {shard_rpc.UPLOAD, *(bytes([2, kind]) for kind in (

@@ -15,7 +15,7 @@ import restore_kit as kit
 import scenario
 from scenario import DAY, START, harness, shard_load
 
-import single_node  # In scripts/lib, which `scenario` has put on the path.
+import single_node  # In scripts/lib/nodes, which `scenario` has put on the path.
 
 
 def one_at_a_time() -> str:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import disk_kit
 from scenario import START, data_node
 
-import tsm_files  # In scripts/lib, which `scenario` has put on the path.
+import tsm_files  # In scripts/lib/nodes, which `scenario` has put on the path.
 
 from fault_sweep.cases import Case
 from fault_sweep.injector import Watch
