@@ -9,21 +9,10 @@
 #include <string>
 #include <vector>
 
-#include <unistd.h>
-
 #include "base/go/go_flags.h"
 #include "bench/benchmarks.h"
-#include "bench/engine_bench.h"
-#include "bench/engine_member.h"
 
 namespace {
-
-std::string OwnPath() {
-  std::string path(4096, '\0');
-  const ssize_t length = ::readlink("/proc/self/exe", path.data(), path.size());
-  path.resize(length > 0 ? static_cast<std::size_t>(length) : 0);
-  return path;
-}
 
 struct Named {
   const char* name;
@@ -39,8 +28,7 @@ constexpr Named kBenchmarks[] = {
 };
 
 constexpr const char* kUsage =
-    "usage: almanac-bench engine [flags]\n"
-    "       almanac-bench model|planner|memory|idle|restart|watchers|deltas|failover|writes\n"
+    "usage: almanac-bench model|planner|memory|idle|restart|watchers|deltas|failover|writes\n"
     "                     [-seconds N] [-kills N] [-groups N,N...]\n"
     "                     [-connections N] [-load admin|groups]\n";
 
@@ -72,10 +60,6 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   const std::vector<std::string> arguments(argv + std::min(argc, 2), argv + argc);
   const std::string name = argc > 1 ? argv[1] : "";
-  if (name == "engine") return almanac::bench::RunEngineBench(OwnPath(), arguments);
-  if (name == "engine-member" && arguments.size() == 1) {
-    return almanac::bench::RunEngineMember(arguments.front());
-  }
   if (name == "window") return almanac::bench::RunWriteWindow(arguments);
   for (const Named& benchmark : kBenchmarks) {
     if (name == benchmark.name) return Run(benchmark, arguments);
