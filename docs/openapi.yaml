@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # The HTTP API on port 8091. tests/openapi holds it against the router and against running servers: a route, a right, a
-# status or a key that only one side has fails there. http_api.md says what the routes mean; openapi_admin.yaml has
-# port 8084.
+# status or a key that only one side has fails there. http_api.md has the rules for all routes; openapi_admin.yaml
+# has port 8084.
 openapi: 3.1.0
 info:
   title: Almanac metadata server
@@ -48,7 +48,7 @@ paths:
           application/octet-stream: {schema: {$ref: "#/components/schemas/Command"}}
       responses:
         "200":
-          description: Applied; also refused for good, then the Response has an Error.
+          description: The command was committed. If the Response has an Error, the command was rejected, and that is final.
           headers: &answered
             X-Request-Id: {$ref: "#/components/headers/RequestId"}
             Request-Id: {$ref: "#/components/headers/RequestId"}
@@ -73,7 +73,9 @@ paths:
         - {name: index, in: query, required: true, schema: {type: integer, minimum: 0}, example: 0}
         - name: consistent
           in: query
-          description: After a read barrier, on the leader only.
+          description: >-
+            With `true`, the read is linearizable: it includes every command that was acknowledged before it. Followers redirect
+            it. A leader without a quorum responds with 503, never with stale data. A value other than `true` or `false` gets 400.
           schema: {type: boolean, default: false}
         - name: delta
           in: query
@@ -114,7 +116,12 @@ paths:
     get:
       operationId: lease
       summary: Takes or renews a lease.
-      description: The lease `continuous_querier` needs an admin or the cluster token.
+      description: >-
+        The lease `continuous_querier` needs an admin or the cluster token. A lease has one holder at a time. It expires by
+        cluster time, which ignores changes to wall clocks. Each grant lasts at least `lease-duration` from its request, and an
+        election can prolong it; only `continuous_querier` can move earlier. `expiration` in the response is for display. The
+        header `Almanac-Fencing-Token` rises with each new holder and stays the same on renewal, so a resource can reject a stale
+        holder. A removed node gets no lease, and node id 0 does not get `continuous_querier`. Both are refused with 400.
       x-right: authenticated
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}, example: nightly_job}
@@ -233,6 +240,8 @@ paths:
     get:
       operationId: events
       summary: One page of the history of changes, oldest first.
+      description: >-
+        A follower first catches up with the leader, for at most 3 seconds. Without a leader, it responds from its own copy.
       x-right: monitor
       parameters:
         - {name: since, in: query, description: A duration before now or an RFC 3339 time., schema: {type: string}, example: 24h}
@@ -243,7 +252,7 @@ paths:
         - {name: wait, in: query, description: How long to wait for a match; at most 60s., schema: {type: string}, example: 1s}
       responses:
         "200":
-          description: Pass `next` as `after` to continue.
+          description: Pass `next` as `after` to continue, on any server. `more` is true if the page is full and later events exist.
           headers: &caught-up
             <<: *answered
             Almanac-Stale: {description: "`true`: no leader has confirmed this state", schema: {const: "true"}}
@@ -261,7 +270,7 @@ paths:
       x-right: none
       security: [{}, *credentials, *basic, *query]
       parameters:
-        - {name: all, in: query, description: "Anything: asks all meta nodes.", schema: {type: string}}
+        - {name: all, in: query, description: "With any value, asks all meta nodes, and responds with 500 if one is down or disagrees.", schema: {type: string}}
         - name: Almanac-Ping
           in: header
           description: Without it, an empty server holds the request at first, and responds with 503 until it has been re-admitted.
@@ -347,6 +356,9 @@ paths:
     post:
       operationId: join
       summary: Adds the server that answers at `addr`.
+      description: >-
+        If `group` is a group id, a server outside that group responds with 503. If it is `any`, only a server that is in no
+        cluster responds with 503.
       x-right: add-remove-node
       requestBody: &addr
         required: true
@@ -400,15 +412,20 @@ paths:
               properties: {addr: {type: string, description: "HTTP address; without it, the most up-to-date voter"}}
       responses:
         "200":
-          description: It leads.
+          description: The new leader serves requests.
           headers: *answered
           content: {application/json: {schema: {$ref: "#/components/schemas/Leader"}}}
         "307": {$ref: "#/components/responses/ToLeader"}
         "400": {$ref: "#/components/responses/Error"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Denied"}
-        "404": {$ref: "#/components/responses/Error"}
-        "409": {$ref: "#/components/responses/Error"}
+        "404":
+          $ref: "#/components/responses/Error"
+          description: >-
+            `addr` is not a voter.
+        "409":
+          $ref: "#/components/responses/Error"
+          description: That voter is down, or is being removed.
         "500": {$ref: "#/components/responses/Error"}
         "503": {$ref: "#/components/responses/Unavailable"}
   /leave:
@@ -421,6 +438,9 @@ paths:
     post:
       operationId: remove
       summary: Takes a server out of the cluster.
+      description: >-
+        A leader that is being removed first transfers its leadership, and then relays the new leader's response. A follower
+        relays a request to remove the leader too, even without `X-Almanac-Relay`.
       x-right: add-remove-node
       requestBody:
         required: true
@@ -432,15 +452,28 @@ paths:
               properties:
                 httpAddr: {type: string}
                 force: {type: boolean, description: Also if it does not answer.}
-                request: {type: string, maxLength: 64, description: "A name: asked again under it, what is done is a 204."}
+                request: {type: string, maxLength: 64, description: "A name that makes retries safe: a finished removal with that name returns 204 again. The last 16 names are remembered."}
                 raftId: {type: integer, description: "Of a server that leaves: this member, wherever it is on record by now."}
       responses:
         <<: *done
         "204":
-          description: Out of the group and of the metadata.
+          description: The server is out of Raft and the metadata. Read `Almanac-Warning`, if it is present.
           headers:
             <<: *answered
             Almanac-Warning: {description: What else there is to know., schema: {type: string}}
+        "409":
+          $ref: "#/components/responses/Error"
+          description: >-
+            Nothing has changed. With `refused: ..`, no live majority would remain, and `force` does not help; start the other
+            servers, or see docs/recovery.md#recover-from-a-lost-quorum. With `Meta node <addr> could not be connected ..`, the
+            server does not respond as that member; start it, or send `force=true`.
+        "500":
+          $ref: "#/components/responses/Error"
+          description: >-
+            With `node not found: <addr>`, there is no such server.
+        "503":
+          $ref: "#/components/responses/Unavailable"
+          description: There is no leader, or the outcome is unknown. Retry; a recorded removal continues by itself.
   /remove-meta:
     get: &removeMeta
       operationId: removeMetaByGet
@@ -772,6 +805,9 @@ paths:
     post:
       operationId: addData
       summary: The data node at TCP address `addr` joins, or is attached again.
+      description: >-
+        Any server accepts this request. It sends the data node the list of servers, with the leader first. A registered node
+        keeps its id.
       x-right: add-remove-node
       requestBody: *addr
       responses: &dataNode
@@ -792,6 +828,10 @@ paths:
     post:
       operationId: removeData
       summary: The data node at TCP address `addr` leaves once its copies are merged into the other owners. 409 if points would be lost.
+      description: >-
+        If the removal leaves the node's files in place, the header `Almanac-Warning` says why. `Almanac-Notice` counts the shards
+        that were dropped or reassigned for lack of an owner. If any of them had no owner even before the removal, that text is
+        part of `Almanac-Warning` instead.
       x-right: add-remove-node
       requestBody:
         required: true
@@ -822,6 +862,10 @@ paths:
     post:
       operationId: copyShard
       summary: Copies a shard from one data node to another; returns when the copy is there.
+      description: >-
+        It runs a shard job, and responds when that has ended. It responds with 409 while another job works on the shard. If the
+        job is paused, or waits 15 seconds for a leader or for a data node that is down or hung, the response is 500 with the
+        job's id, and the job remains.
       x-right: copy-shard
       requestBody:
         required: true
@@ -836,6 +880,11 @@ paths:
     post:
       operationId: removeShard
       summary: Takes a shard's copy from a data node. 409 with `force=false` where it is the last.
+      description: >-
+        It runs a shard job, and responds as `/copy-shard` does. It also responds with 409 while a data node is down, and if the
+        source is hung. With `force=false` and other owners, the server updates the metadata first, provided that the data node
+        responds. If the deletion then fails, the error says that the node no longer owns the shard. A retry returns 204, or 500
+        `shard not found` if the files are gone.
       x-right: manage-shard
       requestBody:
         required: true
@@ -1009,6 +1058,9 @@ paths:
     post:
       operationId: truncateShards
       summary: Shard groups end `delay` from now.
+      description: >-
+        The response has an `Almanac-Warning` if the request cuts a group that has points. See
+        docs/data_nodes.md#truncate-shards-can-duplicate-later-points.
       x-right: manage-shard
       requestBody:
         required: true
@@ -1116,7 +1168,7 @@ paths:
               properties:
                 <<: &planning
                   dry-run: *dry-run
-                  request: {type: string, maxLength: 64, description: A repeat with the same value returns the first job.}
+                  request: {type: string, maxLength: 64, description: "A repeat with the same value returns the first job, while that is in the history."}
                   limit: {type: integer, default: 100, maximum: 10000, description: Of the listed moves and refusals.}
                 db: {type: string, description: Changes only the shards of this database.}
                 max-moves: {type: integer, minimum: 1, description: A warning counts the moves that this leaves out.}
@@ -1147,6 +1199,7 @@ paths:
     post:
       operationId: drain
       summary: Gives a data node no new shards, and moves its shards away.
+      description: A repeated request that has nothing to add returns the node's unfinished job.
       x-right: rebalance
       requestBody:
         content:
@@ -1405,7 +1458,7 @@ paths:
                 db: {type: string}
                 "on": {type: string, description: "The homes: TCP addresses or ids between commas."}
                 if-new: {type: boolean, description: Change nothing if a rule is stored or a user's database exists.}
-                in-advance: {type: boolean, description: The database need not exist yet.}
+                in-advance: {type: boolean, description: "The database need not exist yet. At most 1,000 rules can be set in advance."}
                 dry-run: *dry-run
       responses:
         <<: *job-errors
@@ -1453,6 +1506,11 @@ paths:
     post:
       operationId: changeMaintenance
       summary: One step of taking a node out of service, or back into it. Repeat it until it has no obstacles. Needs feature level 7.
+      description: >-
+        No step waits. `start` puts the node in maintenance, if it may stop. `confirm` checks the node again, with its own queues,
+        and moves the leadership away; it gets 409 unless the node is in maintenance. `end` ends the maintenance, and checks that
+        the node is ready. Each obstacle has a `code` and a `text`, and `permanent` means that waiting cannot help. With
+        `force=true`, the obstacles that have `needs-force` are accepted, and are listed in `outages` instead.
       x-right: rebalance
       requestBody:
         content:
@@ -1596,6 +1654,7 @@ paths:
     get:
       operationId: getUsers
       summary: Users with their direct permissions and their roles; never a hash.
+      description: The response omits empty members.
       x-right: authenticated
       parameters:
         - {name: name, in: query, schema: {type: string}}
@@ -1607,25 +1666,42 @@ paths:
         "400": {$ref: "#/components/responses/Error"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Denied"}
-        "404": {$ref: "#/components/responses/Error"}
+        "404":
+          $ref: "#/components/responses/Error"
+          description: No user has that `name`.
         "503": {$ref: "#/components/responses/Unavailable"}
     post:
       operationId: changeUser
       summary: Creates or deletes a user, or changes its password or permissions.
       x-right: authenticated
-      description: Needs an admin or the permission CreateUserAndRole, except for the caller's own password.
+      description: >-
+        Needs an admin or the permission CreateUserAndRole, except for the caller's own password. `/user` and `/role` follow
+        InfluxDB Enterprise, so that Chronograf can use them. An example body is `{"action": "create", "user": {"name": "bob",
+        "password": "..", "permissions": {"metrics": ["ReadData"], "": ["Monitor"]}}}`, in which the database `""` means
+        cluster-wide. A `create` with only `name` and `password` or `hash` makes an admin by default; see
+        docs/security.md#chronograf. So that a misspelled key cannot create an admin, a `create` without `admin`, `permissions` or
+        `roles` is refused if it has a key that is unknown, misplaced or `null`. Every action except `delete` also refuses a field
+        that belongs to another action.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/UserChange"}}}
       responses: &changed
         "200":
-          description: 'Done. The body is empty, or `{"warning": ".."}` with the text of the header Almanac-Warning.'
+          description: 'Done. The body is empty, or `{"warning": ".."}` with a caveat, which is also in the header Almanac-Warning.'
           headers: *answered
         "307": {$ref: "#/components/responses/ToLeader"}
-        "400": {$ref: "#/components/responses/Error"}
+        "400":
+          $ref: "#/components/responses/Error"
+          description: >-
+            Nothing has changed. The cause is bad input, an unknown user, role or database, a limit, or a request that cannot have
+            its effect.
         "401": {$ref: "#/components/responses/Unauthenticated"}
-        "403": {$ref: "#/components/responses/Denied"}
-        "409": {$ref: "#/components/responses/Error"}
+        "403":
+          $ref: "#/components/responses/Denied"
+          description: The caller may not make this change.
+        "409":
+          $ref: "#/components/responses/Error"
+          description: The cluster is still being upgraded. The text names the servers.
         "500": {$ref: "#/components/responses/Error"}
         "503": {$ref: "#/components/responses/Unavailable"}
   /role:
@@ -1640,7 +1716,9 @@ paths:
           description: "`{}` without roles."
           headers: *caught-up
           content: {application/json: {schema: {$ref: "#/components/schemas/Roles"}}}
-        "404": {$ref: "#/components/responses/Error"}
+        "404":
+          $ref: "#/components/responses/Error"
+          description: No role has that `name`.
         "400": {$ref: "#/components/responses/Error"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Denied"}
@@ -1648,6 +1726,10 @@ paths:
     post:
       operationId: changeRole
       summary: Creates or deletes a role, or changes its users or permissions.
+      description: >-
+        The body is like that of `/user`, but its subject has the key `role`. Every action needs the role's `name`. `create` may
+        have `permissions` and `users`. `add-users` and `remove-users` need `users`. `add-permissions` and `remove-permissions`
+        need `permissions`. Every action except `delete` refuses a field that belongs to another action.
       x-right: create-user-and-role
       requestBody:
         required: true
@@ -2490,6 +2572,9 @@ components:
         action: {enum: [create, delete, change-password, add-permissions, remove-permissions]}
         user:
           type: object
+          description: >-
+            Every action needs `name`. `create` also needs `password` or a bcrypt `hash`, and may have `admin`, `permissions` and
+            `roles`. `change-password` needs `password` or `hash`. `add-permissions` and `remove-permissions` need `permissions`.
           required: [name]
           properties:
             name: {type: string}

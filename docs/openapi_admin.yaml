@@ -91,14 +91,36 @@ paths:
           description: Removed.
           headers: *answered
           content: {application/json: {schema: {$ref: "#/components/schemas/Removed"}}}
-        "400": {$ref: "#/components/responses/Error"}
+        "400":
+          $ref: "#/components/responses/Error"
+          description: >-
+            `metahttp` is malformed.
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Error"}
-        "404": {$ref: "#/components/responses/Error"}
-        "409": {$ref: "#/components/responses/Error"}
-        "500": {$ref: "#/components/responses/Error"}
-        "502": {$ref: "#/components/responses/Error"}
-        "503": {$ref: "#/components/responses/Error"}
+        "404":
+          $ref: "#/components/responses/Error"
+          description: >-
+            `Meta node <addr> does not exist in cluster`. Check `influxd_ctl show`.
+        "409":
+          $ref: "#/components/responses/Error"
+          description: >-
+            The leader has refused, for example to keep the quorum. Follow the message.
+        "500":
+          $ref: "#/components/responses/Error"
+          description: >-
+            With `Almanac-Error: removed`, the server was removed, but its wipe failed. It wipes itself later. With `force`, this
+            is only a warning.
+        "502":
+          $ref: "#/components/responses/Error"
+          description: >-
+            The server did not respond to a ping within 2 s, or the response came from another cluster. Start the server, or send
+            `force=true`.
+        "503":
+          $ref: "#/components/responses/Error"
+          description: >-
+            With `Almanac-Error: not-done`, the server was not removed, because there was no leader within about 15 s; start the
+            other servers, or recover the cluster. With `Almanac-Error: unknown-outcome`, the leader was lost during the removal;
+            check `influxd_ctl show`, and then retry.
     post:
       operationId: removeMeta
       summary: The same.
