@@ -73,11 +73,14 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
             uses[name] += 1
             token.attrSet("id", anchor)
             SECTIONS.append({"url": f"{page.url}#{anchor}", "page": title, "heading": heading, "text": "",
-                             "weight": weight_of(page)})
+                             "names": [], "weight": weight_of(page)})
             if token.tag == "h2":
                 headings.append((anchor, heading))
         elif tokens[position - 1].type != "heading_open" and (text := plain_text(token)):
             SECTIONS[-1]["text"] += text + " "
+            # A table's row defines the key, flag or metric in its first cell.
+            if tokens[position - 2].type == "tr_open":
+                SECTIONS[-1]["names"] += [each.content.lower() for each in token.children if each.type == "code_inline"]
         for child in token.children or ():
             if child.type == "link_open":
                 child.attrSet("href", site_link(child.attrGet("href")))

@@ -2,6 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What search.html loads before search.js.
-interface Section { url: string; page: string; heading: string; text: string; weight: number }
+interface Section { url: string; page: string; heading: string; text: string; names: string[]; weight: number }
 declare const SECTIONS: Section[];
 declare const lunr: any;

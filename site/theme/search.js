@@ -45,6 +45,7 @@ function shareIn(words, others) {
 /**
  * The matching sections, best first. Lunr's score rises if the heading says what the query says, if the section has all
  * the words, and if it has the exact text, such as a key or an error. The section's weight puts tasks first.
+ * A name such as a key leads to the table that defines it.
  * @param {string} query in lower case
  * @returns {Section[]}
  */
@@ -65,9 +66,10 @@ function findSections(query) {
     const {page, heading, text} = indexed[Number(ref)];
     const isExact = `${section.heading} ${section.text}`.toLowerCase().includes(query);
     const fit = (1 + shareIn(wanted, heading) * shareIn(heading, wanted)) * shareIn(wanted, [...page, ...heading, ...text]);
-    return {section, isQuoted: isExact && isQuotation, rank: score * fit * section.weight * (isExact ? 1.2 : 1)};
+    const quotation = isQuotation ? Number(isExact) + Number(section.names.includes(query)) : 0;
+    return {section, quotation, rank: score * fit * section.weight * (isExact ? 1.2 : 1)};
   });
-  ranked.sort((a, b) => Number(b.isQuoted) - Number(a.isQuoted) || b.rank - a.rank);
+  ranked.sort((a, b) => b.quotation - a.quotation || b.rank - a.rank);
   return ranked.slice(0, RESULTS_MAX).map(({section}) => section);
 }
 
