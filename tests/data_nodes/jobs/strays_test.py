@@ -96,6 +96,8 @@ class Strays(job_kit.JobCase):
         node.kill()
         self.cluster.must("jobs", "cancel", str(move))
         self.assert_ends(move, "cancelled")
+        self.assertEqual(list(folder.glob("*.tsm")), [])
+        shutil.rmtree(folder, ignore_errors=True)  # The move may have created an empty shard.
         hidden.rename(folder)
         for obstacle in obstacles:
             obstacle.rmdir()
