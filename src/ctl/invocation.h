@@ -164,6 +164,8 @@ struct Question {
   bool tries_every_server = false;
   /// Optional. Whether the body is what a member sends while it has no leader.
   bool (*is_blank)(std::string_view body) = nullptr;
+  /// Optional. Whether the body says that an election is not over, whatever the headers say.
+  bool (*shows_election)(std::string_view body) = nullptr;
 
   /// Whether the request changes nothing.
   [[nodiscard]] bool is_read() const;

@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """influxd-ctl during elections, without a quorum, beside a second cluster, and without a password."""
 import concurrent.futures
+import json
 import os
 import shutil
 import signal
@@ -100,6 +101,34 @@ class Repeats(unittest.TestCase):
                 done = tool_kit.run("-bind", f"{first},{second}", "truncate-shards")
                 self.assertEqual((done.returncode, script), (0, []) if is_repeated else (1, [(204,)]), done.stderr)
                 self.assertEqual("may have been applied" in done.stderr, not is_repeated)
+
+    def test_health_waits_out_an_election_only_for_several_servers(self) -> None:
+        """The headers name a leader, as they do if the election ends while the server checks its peers."""
+        script: list[str] = []
+
+        class Member(harness.Answering):
+            def end_headers(self) -> None:
+                self.send_header("Almanac-Group", "1")
+                self.send_header("Almanac-Members", f"{first},{second}")
+                super().end_headers()
+
+            def do_GET(self) -> None:
+                body = {"state": "member", "leader": first}
+                if self.path == "/health":
+                    code = script.pop(0)
+                    body = {"verdict": "fail" if code in ("no-leader", "disk-full") else "degraded",
+                            "ready": code == "peer-down", "reasons": [{"code": code}]}
+                self.answer(503 if body.get("verdict") == "fail" else 200, json.dumps(body).encode())
+
+        with harness.serving(Member) as first, harness.serving(Member) as second:
+            for code in ("no-leader", "leader-starting", "leader-unnamed", "catching-up", "disk-full"):
+                for bind in (first, f"{first},{second}"):
+                    with self.subTest(code=code, bind=bind):
+                        script[:] = [code, code, code, "peer-down"]
+                        done = tool_kit.run("-bind", bind, "health")
+                        waits = bind != first and code != "disk-full"
+                        self.assertEqual((done.returncode, len(script)), (0, 0) if waits else (1, 3), done.stderr)
+                        self.assertIn("peer-down" if waits else code, done.stdout)
 
 
 class TwoClusters(unittest.TestCase):

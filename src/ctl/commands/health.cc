@@ -1,9 +1,11 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 // influxd-ctl health: how the server of -bind is, and what to do about it. Not in the original.
+#include <algorithm>
 #include <limits>
 #include <ostream>
 #include <string>
+#include <string_view>
 
 #include "ctl/commands/definitions.h"
 #include "ctl/json_answers.h"
@@ -31,6 +33,18 @@ void Print(const ShownHealth& health, const std::vector<boost::json::object>& re
   }
 }
 
+/// The headers can already name a leader: a server without one checks its peers before it responds,
+/// and a server is not ready until the new leader's first entry has committed.
+bool HealthShowsElection(std::string_view body) {
+  const auto ends_with_election = [](const boost::json::object& reason) {
+    const std::string code = http::JsonText(reason, "code");
+    return code == "no-leader" || code == "leader-starting" || code == "leader-unnamed" ||
+           code == "catching-up";
+  };
+  return std::ranges::any_of(http::JsonObjects(http::ParseJsonObject(body), "reasons"),
+                             ends_with_election);
+}
+
 CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
                          const Arguments& arguments) {
   if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
@@ -39,6 +53,7 @@ CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
   question.address = invocation.route().listed.size() > 1 ? kCluster : invocation.flags().bind;
   question.path = "/health";
   question.or_expected = 503;  // The verdict is an answer, whatever it is.
+  question.shows_election = HealthShowsElection;
   const auto body = invocation.Ask(question);
   if (!body) return NewError(Failed(invocation, body.error()).value());
   const auto health = ParseHealth(*body);

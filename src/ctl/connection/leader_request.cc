@@ -66,7 +66,9 @@ Setback SetbackOf(const Question& question, const Sent& sent) {
   if (!question.is_read() || question.accepts_leaderless) return Setback::kNone;
   const bool is_blank = question.is_blank != nullptr && !GroupIn(sent->headers).empty() &&
                         question.is_blank(sent->body);
-  if (IsLeaderless(sent->headers)) return Setback::kNoLeader;
+  const bool is_electing =
+      question.shows_election != nullptr && question.shows_election(sent->body);
+  if (is_electing || IsLeaderless(sent->headers)) return Setback::kNoLeader;
   return is_blank ? Setback::kUnclear : Setback::kNone;
 }
 
