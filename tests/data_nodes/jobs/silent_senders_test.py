@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """An upload whose sender has gone holds up a real node for less than 30 s. One that only pauses continues."""
 import contextlib
+import dataclasses
 import glob
 import os
 import re
@@ -9,16 +10,22 @@ import signal
 import subprocess
 import time
 from pathlib import Path
+from unittest import mock
 
+import bucket_kit
 import disk_kit
 import restore_kit
 import scenario
 import status_kit
 import tls_kit
 from job_kit import DATABASE, bulk, is_receiving, lines
-from scenario import data_node, pc
+from scenario import START, data_node, pc
+
+import s3_server  # In scripts/lib/nodes, which `scenario` has put on the path.
 
 PROMISED_SECONDS = 30
+STALL_SECONDS = 45
+INDEXING_SECONDS = 70
 
 
 def is_stopped(process):
@@ -124,6 +131,32 @@ class Leaders(SenderCase):
         self.assertGreater(time.monotonic() - began, PROMISED_SECONDS)
         self.assertEqual((sum(map(os.path.getsize, files)), destination.gateway.refusals("silent-upload")), (size, 0))
 
+    def test_a_node_that_indexes_for_over_a_minute_keeps_its_upload(self):
+        source = self.begin_with_tls({"verify-interval": "0s"})
+        # The leader waits for a minute, plus a second for each 250 kB of the file's index. This index has 20 MB.
+        for first in range(0, 80_000, 5000):
+            source.write(DATABASE, [f"wide,s={n:0200} v=1i {START}" for n in range(first, first + 5000)], timeout=120)
+        source.flush_shard(1)
+        self.settings = dataclasses.replace(self.settings, index="tsi1")   # It indexes more slowly.
+        destination = self.add()
+        job = self.start_move(source, destination)
+        # The node gives the file its name after the archive's end, and removes the marker after the indexing.
+        shard = Path(destination.data_dir, DATABASE, "rp", "1")
+        file, = pc.wait_for("the node has the archive", lambda: list(shard.glob("*.tsm")), 120, 0.001)
+        written, began = file.stat().st_mtime_ns, time.monotonic()
+        while time.monotonic() - began < INDEXING_SECONDS:
+            destination.pause()
+            time.sleep(1)
+            destination.resume()
+            time.sleep(0.002)
+        self.assertTrue((shard / "8.tmp").exists(), "the indexing has ended too early")
+        self.wait_job(job, "ends its upload", lambda job: job["tasks"][0]["step"] != "copy")
+        self.assertEqual(file.stat().st_mtime_ns, written, "the upload was repeated")
+        self.assert_ends(job, seconds=200)
+        self.assert_only_on([destination])
+        self.assertEqual(destination.count(DATABASE, "wide", timeout=120), 80_000)
+        self.assertEqual(destination.gateway.refusals("silent-upload"), 0)
+
 
 class Restores(SenderCase):
     @contextlib.contextmanager
@@ -167,6 +200,27 @@ class Restores(SenderCase):
             self.assertTrue(is_receiving(node))
             node.shards(timeout=PROMISED_SECONDS)
             self.assertEqual(node.gateway.refusals("silent-upload"), 1)
+
+    def test_a_bucket_that_stalls_within_an_archive_holds_up_only_the_restore(self):
+        """The tool reads the whole archive before it begins the upload."""
+        node = self.begin_with_tls()
+        bucket_kit.write_noise(node, 12)   # The tool reads ranges of 7 MiB.
+        receiving = []
+
+        def stall(request, send):
+            is_later_range = not request.headers.get("range", "bytes=0-").startswith("bytes=0-")
+            # The tool also reads the archive to check it, before it opens the restore.
+            if is_later_range and not receiving and restore_kit.open_restores(self.cluster):
+                for _ in range(STALL_SECONDS):
+                    time.sleep(1)
+                    receiving.append(any(Path(node.data_dir, "again").glob("rp/*/*.tmp")))
+            return send(request)
+        with (bucket_kit.gateway(bucket_kit.FakeS3(), stall) as address,
+              mock.patch.dict(pc.CTL_ENVIRONMENT, s3_server.variables(f"http://{address}"))):
+            self.cluster.must("backup", "-data-tls", bucket_kit.url("slow"))
+            self.cluster.must("restore", "-y", "-data-tls", "-db", DATABASE, "-newdb", "again", bucket_kit.url("slow"))
+        self.assertEqual((receiving, node.gateway.refusals("silent-upload")), ([False] * STALL_SECONDS, 0))
+        self.assertEqual(restore_kit.values_of(self.cluster, "again"), restore_kit.values_of(self.cluster, DATABASE))
 
     def test_without_a_gateway_status_names_the_restore_of_a_frozen_tool(self):
         with self.uploading_restore(uses_gateways=False) as (_, tool):
