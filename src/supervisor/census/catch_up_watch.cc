@@ -190,6 +190,10 @@ class CatchUpWatch::Review {
   [[nodiscard]] bool IsUnseenRestart(std::int64_t started) const {
     if (started == 0 || IsStartRecorded(cluster_, id_, started)) return false;
     if (account_.has_seen_return) return record_.started != 0 && record_.started != started;
+    return HasRecordedStart();
+  }
+
+  [[nodiscard]] bool HasRecordedStart() const {
     const model::NodeDisk* disk = model::DisksOf(cluster_).Find(id_);
     return disk != nullptr && disk->started != 0;
   }
@@ -206,14 +210,30 @@ class CatchUpWatch::Review {
     account_.guessed.clear();
   }
 
-  /// Whether the node has stayed down since before the absence began.
+  [[nodiscard]] std::int64_t WallTimeOf(Instant time) const {
+    return ClampedSum(WallNow(), -Duration(report_.taken_at - time).count());
+  }
+
+  /// A sender that was recorded as away before this time has queued nothing in the node's absence.
+  /// If this server has not heard the node before the absence, only an earlier leader's record
+  /// shows that. The answer of a process whose start ends the absence does not count as heard.
+  [[nodiscard]] std::int64_t LastPresence() const {
+    const std::int64_t term_began = WallTimeOf(report_.leads_since);
+    if (!seen_.present_at) return term_began;
+    const ProcessStart& start = node_.presence.start;
+    const bool is_new_process = start.after && start.shown != 0 && HasRecordedStart() &&
+                                !IsStartRecorded(cluster_, id_, start.shown) &&
+                                WallTimeOf(*start.after) < seen_.present_at->unix_nanos;
+    return is_new_process ? std::min(term_began, WallTimeOf(*start.after))
+                          : seen_.present_at->unix_nanos;
+  }
+
+  /// Whether the sender has stayed down since before the absence began.
   [[nodiscard]] bool HasBeenDownThroughout(const DataNodeReport& sender) const {
     const model::Absence its = model::ObservationsOf(cluster_).AbsenceOf(sender.node.id);
     if (sender.state != DataNodeState::kDown && sender.last_contact) return false;
-    if (its.is_away()) return !seen_.present_at || its.left_at < seen_.present_at->unix_nanos;
-    const Duration down_for = report_.taken_at - sender.down_since.value_or(report_.taken_at);
-    return sender.down_since && seen_.present_at &&
-           WallNow() - down_for.count() < seen_.present_at->unix_nanos;
+    if (its.is_away()) return its.left_at < LastPresence();
+    return sender.down_since && seen_.present_at && WallTimeOf(*sender.down_since) < LastPresence();
   }
 
   model::Debt& DebtOf(NodeId sender) {

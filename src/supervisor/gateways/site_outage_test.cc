@@ -51,6 +51,42 @@ TEST_F(SiteOutage, TheFirstRefusalLastsTenMinutes) {
   EXPECT_FALSE(IsHeldByRecord());
 }
 
+TEST_F(SiteOutage, ASenderIsNamedIfTheNodeWasBackBeforeTheFirstPing) {
+  Elect(/*has_restarted=*/true);
+  unread_ = {2};
+  started_ = 2;
+  const Instant restarted = now_;
+  Leave(3);
+  Step();
+  unread_.clear();
+  Node(2).presence.start = {.after = restarted, .shown = started_};
+  EXPECT_EQ(Step().silent_senders, std::vector<std::string>{"c"});
+}
+
+TEST_F(SiteOutage, ASenderIsNamedIfItWasFoundDownBeforeTheNodeThatNeverAnswered) {
+  Elect(/*has_restarted=*/true);
+  Node(2).last_contact.reset();
+  unpinged_ = {2};
+  Leave(3);
+  Leave(2);
+  unpinged_.clear();
+  EXPECT_EQ(Return(2).silent_senders, std::vector<std::string>{"c"});
+}
+
+TEST_F(SiteOutage, ASenderThatAnEarlierLeaderFoundDownIsNotNamed) {
+  Leave(3);
+  Step();
+  Elect(/*has_restarted=*/true);
+  unread_ = {2};
+  started_ = 2;
+  const Instant restarted = now_;
+  Step();
+  unread_.clear();
+  Node(2).presence.start = {.after = restarted, .shown = started_};
+  EXPECT_TRUE(Step().silent_senders.empty());
+  EXPECT_NE(Record().left_at, 0);
+}
+
 TEST_F(SiteOutage, ALaterRestartBarsNoNodeUnderAnyLeader) {
   CutPower();
   Step(kCatchUpMax);

@@ -61,7 +61,7 @@ class CatchingUp : public ::testing::Test {
     report_.taken_at_wall = WallTime{Duration(now_.time_since_epoch()).count()};
     report_.leads_since = leads_ ? leads_since_ : now_;
     for (DataNodeReport& node : nodes_) {
-      if (node.state == DataNodeState::kDown) continue;
+      if (node.state == DataNodeState::kDown || unpinged_.contains(node.node.id.value())) continue;
       node.last_contact = report_.taken_at_wall;
       if (leads_ && !unread_.contains(node.node.id.value())) Read(node, report_);
     }
@@ -124,6 +124,7 @@ class CatchingUp : public ::testing::Test {
   std::int64_t started_ = 1;  ///< Of node 2.
   std::vector<DataNodeReport> nodes_;
   std::set<std::uint64_t> unread_;
+  std::set<std::uint64_t> unpinged_;  ///< Their first ping has not ended.
   std::optional<datanode::Deliveries> queue_;
   NodeId queue_sender_{3};
   NodeId queue_target_{2};
