@@ -117,7 +117,8 @@ tl::unexpected<CommandError> FailedToRemoveData(Invocation& invocation, const Re
       "data node " + address +
       " was removed from the cluster, but did not delete its data: " + refusal.message;
   return Failed(invocation, removed,
-                "do not repeat the removal yet; the node may hold points that no other node has: "
+                "do not repeat the removal yet; the node may hold points that no other node has, "
+                "such as writes that it has not delivered: "
                 "start it, then run add-data and remove-data to merge them, or else clear its "
                 "directories before you reuse it");
 }

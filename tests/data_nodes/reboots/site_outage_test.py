@@ -33,13 +33,13 @@ def text_of(cluster):
 
 
 class ThreeHosts(Hosts, unittest.TestCase):
-    def begin(self):
+    def begin(self, retry_seconds=RETRY_SECONDS):
         if not (scenario.REAL and scenario.GATEWAYS):
             self.skipTest("it needs --nodes real and --gateways")
         self.cluster, self.dead = self.enterContext(kit.Cluster(3)), set()
         self.cluster.form()
         pc.wait_for("the placement is stored", lambda: not self.cluster.ctl("placement", "spread").returncode, 30, 0.5)
-        settings = dataclasses.replace(retrying_every(RETRY_SECONDS), continuous_query_interval="1s")
+        settings = dataclasses.replace(retrying_every(retry_seconds), continuous_query_interval="1s")
         self.x, self.y, self.off = self.cluster.join_data(3, settings)
         self.cluster.create_database(DATABASE, 2)
         self.cluster.create_database(PAIR, 2)
@@ -190,6 +190,32 @@ class ThreeHosts(Hosts, unittest.TestCase):
                       self.check_a_new_backlog_still_bars_the_node, self.check_the_advice_leads_to_ok):
             with self.subTest(check.__name__):
                 check()
+
+    def test_a_host_that_outlived_the_others_is_awaited_if_they_start_together_with_their_servers(self):
+        self.begin(retry_seconds=1)
+        returning = [self.server_of(self.x), self.server_of(self.y), self.x, self.y]
+        for node in (self.x, self.y):
+            self.cut_power(node)
+        for process in (*returning, self.x.gateway, self.y.gateway):
+            process.kill()
+        self.off.write(PAIR, lines(range(1, 301)), consistency="any")
+        # A write returns before its handoff is on the disk.
+        pc.wait_for("both queues have the points",
+                    lambda: sum(path.stat().st_size > 5000 for path in Path(self.off.root).glob("hh/*/*/*")) == 2)
+        for process in (self.off, self.off.gateway, self.server_of(self.off)):
+            process.kill()
+        self.dead = {self.off, self.server_of(self.off)}
+        for process in returning:
+            process.start(wait=False)
+        pc.wait_for("both nodes wait", lambda: sorted(self.reasons()) == ["catching-up", "last"], 30, 0.3)
+        pc.wait_for("the status names the sender", lambda: f"may still wait on {self.off.tcp}" in text_of(self.cluster))
+        self.cluster.must("heal", self.off.tcp, *kit.TO_THE_END)
+        refused = self.cluster.ctl("remove-data", self.off.tcp)
+        self.assertRegex(" ".join(refused.stderr.split()), "the newest writes to shard.* -force gives up those writes")
+        self.server_of(self.off).start()
+        self.off.start()
+        self.dead, self.written = set(), 301
+        self.wait_both_serve("after the sender's return", 3 * RETRY_SECONDS)
 
 
 class TwoNodes(querier_kit.QuerierCase):

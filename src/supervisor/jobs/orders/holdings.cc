@@ -36,6 +36,11 @@ class Surveyor {
         (is_owner || HasNoOwnerBut(judge_.census(), node_.id, shard))) {
       out_.unknown.push_back(shard.id);
     }
+    // A heal replaces the node's replica, but not the writes that it has queued for the others.
+    if (listed_ == nullptr && !is_owner && DoesOwnerAwaitNode(shard)) {
+      undelivered_.push_back(shard.id);
+      return out_.doubtful.push_back(shard.id);
+    }
     if (!is_listed && (!is_owner || listed_ != nullptr)) return;
     fitness::JudgedShard judged = judge_.OfShard(shard);
     for (const fitness::JudgedCopy& copy : judged.copies) {
@@ -94,6 +99,14 @@ class Surveyor {
       is_awaited = is_awaited || (is_owed && IsFit(others, fitness::Purpose::kStandIn));
     }
     return is_awaited && HasPoints(shard);
+  }
+
+  [[nodiscard]] bool DoesOwnerAwaitNode(const model::Shard& shard) const {
+    return std::ranges::any_of(shard.owners.list(), [&](const model::ShardOwner& owner) {
+      const DataNodeReport* node = judge_.census().Find(owner.node_id);
+      return node != nullptr && node->behind.contains(shard.id) &&
+             std::ranges::count(node->silent_senders, node_.tcp_address) > 0;
+    });
   }
 
   void AddTask(ShardId shard, bool is_owner) {
