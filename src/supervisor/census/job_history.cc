@@ -9,6 +9,16 @@
 #include "model/lookups.h"
 
 namespace almanac::supervisor {
+namespace {
+
+/// Whether the job has left out a node that owns the shard, or the shard is gone.
+bool HasOmittedOwner(const model::Cluster& cluster, const model::ShardJob& job, ShardId id) {
+  const model::ShardView shard = model::FindShard(cluster, id);
+  return !shard ||
+         std::ranges::any_of(job.absent, [&](NodeId node) { return shard.owners->Contains(node); });
+}
+
+}  // namespace
 
 std::set<std::pair<ShardId, NodeId>> FailedRefills(const model::Cluster& cluster) {
   std::set<std::pair<ShardId, NodeId>> failed;
@@ -68,9 +78,7 @@ std::map<ShardId, const model::ShardJob*> LastRepairs(const model::Cluster& clus
       if (!merges_owners || task->result != model::TaskResult::kDone) {
         return;
       }
-      const model::ShardView shard = model::FindShard(cluster, task->shard);
-      const auto is_owner = [&](NodeId node) { return shard.owners->Contains(node); };
-      if (shard && std::ranges::none_of(job->absent, is_owner)) last[task->shard] = job.get();
+      if (!HasOmittedOwner(cluster, *job, task->shard)) last[task->shard] = job.get();
     });
   }
   return last;
@@ -78,25 +86,30 @@ std::map<ShardId, const model::ShardJob*> LastRepairs(const model::Cluster& clus
 
 std::set<ShardId> ShardsLeftInConflict(const model::Cluster& cluster) {
   using enum model::TaskKind;
-  std::set<ShardId> shards;
+  // A verdict from this time on is newer than the finding. A repair drops the older verdicts.
+  std::map<ShardId, std::int64_t> found_at;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     job->tasks.ForEach([&](const auto& task) {
       const model::TaskKind kind = task->kind;
+      const bool has_compared = kind == kCompare || kind == kRepair;
+      const bool has_result = task->result == model::TaskResult::kDone ||
+                              (has_compared && task->result == model::TaskResult::kDiffers);
       // A move takes the conflicting values along, and the other two concern no owner's copy.
-      if (task->result != model::TaskResult::kDone || kind == kMove || kind == kRetire ||
-          kind == kErase) {
-        return;
-      }
+      if (!has_result || kind == kMove || kind == kRetire || kind == kErase) return;
       // A repair with a destination has replaced that copy as a whole.
-      if (kind == kRepair && task->differing_values > 0 && task->destination == NodeId()) {
-        shards.insert(task->shard);
-      } else {
-        shards.erase(task->shard);
+      if (has_compared && task->differing_values > 0 && task->destination == NodeId()) {
+        found_at[task->shard] = kind == kCompare ? job->advanced_at : 0;
+      } else if (!has_compared || !HasOmittedOwner(cluster, *job, task->shard)) {
+        found_at.erase(task->shard);
       }
     });
   }
-  const auto& verdicts = model::ObservationsOf(cluster).verdicts;
-  std::erase_if(shards, [&](ShardId shard) { return verdicts.Find(shard) != nullptr; });
+  std::set<ShardId> shards;
+  for (const auto& [shard, time] : found_at) {
+    const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard);
+    const bool is_superseded = verdict != nullptr && verdict->compared_at >= time;
+    if (!is_superseded && model::FindShard(cluster, shard)) shards.insert(shard);
+  }
   return shards;
 }
 

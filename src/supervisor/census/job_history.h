@@ -33,8 +33,9 @@ namespace almanac::supervisor {
 /// live as long as `cluster`.
 [[nodiscard]] std::map<ShardId, const model::ShardJob*> LastRepairs(const model::Cluster& cluster);
 
-/// The shards in which a repair has left conflicting values, and that have not been compared since.
-/// A repair drops the shard's verdict, so until then only its task records the conflict.
+/// The shards in which a job's comparison has found conflicting values, or its repair has left
+/// some, and that have not been compared since. Until then, only the job's task records the
+/// conflict.
 [[nodiscard]] std::set<ShardId> ShardsLeftInConflict(const model::Cluster& cluster);
 
 }  // namespace almanac::supervisor

@@ -82,7 +82,7 @@ class Judge {
   /// The result has no copies if the metadata lacks the shard.
   [[nodiscard]] JudgedShard OfShard(ShardId id) const;
   /// OfShard() for a decision that may drop a copy. It also finds a conflict that only the result
-  /// of a repair records, for which it reads the tasks of all jobs once.
+  /// of a job records, for which it reads the tasks of all jobs once.
   [[nodiscard]] JudgedShard OfShardToDrop(const model::Shard& shard) const;
 
   /// Whether the node is known to lack no handoff, except any that silent senders hold (see

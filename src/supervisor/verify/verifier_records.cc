@@ -159,22 +159,19 @@ void Verifier::Record(TermState& term, const std::vector<Finished>& finished) {
 
 // Returns the shards in which a newly ended `entropy show` job found a fault that no verdict
 // records. Only such a job finds damage that leaves a listing unchanged, or a small loss in a shard
-// that takes writes. The same holds for a conflict that a repair has left, and whose verdict it has
-// dropped.
+// that takes writes. The same holds for a conflict that only the result of a job records.
 std::set<ShardId> Verifier::ShardsWithUnrecordedFaults(TermState& term,
                                                        const model::Cluster& cluster,
                                                        const CensusReport& report) {
   std::set<ShardId> shards;
   const std::set<model::JobId> examined = std::exchange(term.examined, {});
-  bool has_new_changes = false;
+  bool has_new_results = false;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     if (!model::HasEnded(job->state)) continue;
     term.examined.insert(job->id);
     if (examined.contains(job->id)) continue;
-    if (job->kind != model::JobKind::kCompare) {
-      has_new_changes = true;
-      continue;
-    }
+    has_new_results = true;
+    if (job->kind != model::JobKind::kCompare) continue;
     job->tasks.ForEach([&](const auto& task) {
       using enum model::TaskResult;
       if (task->result != kDiffers && task->result != kRefused) return;
@@ -191,7 +188,7 @@ std::set<ShardId> Verifier::ShardsWithUnrecordedFaults(TermState& term,
       }
     });
   }
-  if (has_new_changes) shards.merge(ShardsLeftInConflict(cluster));
+  if (has_new_results) shards.merge(ShardsLeftInConflict(cluster));
   return shards;
 }
 

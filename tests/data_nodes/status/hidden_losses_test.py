@@ -64,6 +64,18 @@ class Conflicts(Case):
         self.ctl("remove-data", right.tcp)
         self.finish(OLD + CORRECTED + NEXT_DAY)
 
+    def test_a_comparison_alone_protects_the_corrected_values(self):
+        right, stale = self.begin(2, {"verify-interval": "0s"})
+        right.write_shard(DATABASE, 1, CORRECTED)
+        self.assertIn("100 in conflict", self.ctl("entropy", "show"))
+        self.set_factor(1)
+        self.assert_refused("drain", right.tcp, "-dry-run")
+        remedy = self.assert_refused("remove-data", right.tcp)
+        stale.write(DATABASE, CORRECTED, consistency="all")
+        self.ctl(*remedy, *TO_THE_END)
+        self.ctl("remove-data", right.tcp)
+        self.finish(OLD + CORRECTED)
+
     def test_a_repair_does_not_hide_the_conflict_of_a_busy_shard_and_the_remedy_ends_it(self):
         right, stale = self.begin(2, {"verify-interval": "auto"})
         self.cluster.create_database("busy", 2, "52w")
