@@ -10,6 +10,7 @@
 #include "model/conditions/disks.h"
 #include "model/events/event_history.h"
 #include "server/health/losses.h"
+#include "store/recovery.h"
 
 namespace almanac::server {
 namespace {
@@ -23,6 +24,12 @@ bool AreStraysOfDrops(const supervisor::CensusReport& report,
   // Replaced metadata, and a node that joins with files, leave strays whose points may be wanted.
   std::uint64_t after = 0;
   for (const model::Event* event : events.Select({.action = "metadata.replace"})) after = event->id;
+  // So does a recovery. It records no event, but it raises the Index by a known gap.
+  for (const model::Event* event : events.Select({.after = after})) {
+    if (event->index.value() + store::kRecoveryGap <= report.cluster->index().value()) {
+      after = event->id;
+    }
+  }
   for (const char* action : {"data-node.add", "data-node.update"}) {
     for (const model::Event* event : events.Select({.after = after, .action = action})) {
       if (event->object == model::EventText(node.node.tcp_address)) after = event->id;

@@ -129,6 +129,29 @@ class AfterRebalance(unittest.TestCase):
         lagging.start()
         self.assert_adopted(present)
 
+    def test_after_a_recovery_an_earlier_drop_does_not_explain_the_newer_shards(self) -> None:
+        self.begin(servers=3)
+        cluster = self.cluster
+        (node,) = cluster.data
+
+        def advice(shard: int) -> str:
+            found = wait_status(cluster, "the stray is reported", lambda found: any(
+                f"shard {shard}," in reason["text"] for reason in found["reasons"] if reason["code"] == "stray-copies"))
+            return " ".join(reason["do"] for reason in found["reasons"])
+        node.query(f"DROP DATABASE {DATABASE}")
+        cluster.create_database(DATABASE, 1)
+        cluster.wait_equal()
+        lagging = next(server for server in cluster.nodes if server is not cluster.leader())
+        lagging.stop()
+        node.write(DATABASE, lines(range(POINTS)))
+        for server in cluster.nodes:
+            server.kill()
+        run_offline(lagging, "recover", "-y")
+        lagging.start()
+        cluster.nodes[:] = [lagging]
+        cluster.let_the_leader_see()
+        self.assertRegex(advice(DAYS + 1), "can be newer than the backup.*bring-back-newer-shards")
+
     def assert_adopted(self, present: dict[int, list[Node]]) -> None:
         pc.wait_for("the holders own their copies", lambda: self.cluster.shards(DATABASE) == present, 30, 0.1)
         self.cluster.wait_for_count(DATABASE, DAYS * POINTS)
