@@ -18,7 +18,8 @@ std::string AdviseOnJoining(const ClusterFacts& facts, const model::Node& node) 
   const auto slow = facts.slow_merges.find(node.id);
   if (slow == facts.slow_merges.end()) {
     return wait +
-           "to avoid this, set [shards] merge-write-rate to at least twice the values that clients "
+           "so that writes do not outrun a merge, set [shards] merge-write-rate to at least twice "
+           "the values that clients "
            "write to a shard per second";
   }
   return wait + "the merge reached only " + std::to_string(slow->second) +
@@ -36,7 +37,8 @@ void AddJoiningNote(const ClusterFacts& facts, const supervisor::fitness::Judge&
   out->push_back({.code = "copy-joining",
                   .text = "data node " + node.tcp_address + " is a new owner of " +
                           supervisor::NameShards(shards) +
-                          ", and lacks the newest points, because writes have outrun the merge; " +
+                          ", and lacks the newest points, because writes have outrun the merge or "
+                          "its source was still waiting for handoff; " +
                           (gets_clients ? "the queries of its clients miss them"
                                         : "it gets no clients until it has caught up"),
                   .advice = AdviseOnJoining(facts, node)});
