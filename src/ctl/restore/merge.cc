@@ -96,6 +96,7 @@ class MergeRun {
           "create it first, or restore all of it: " +
               invocation_.RunHere("restore -db " + ShellWord(selection_.saved.database) +
                                   (is_renamed ? " -newdb " + ShellWord(selection_.database) : "") +
+                                  (flags.unite ? " -unite" : "") +
                                   (flags.data_tls ? " -data-tls " : " ") +
                                   ShellWord(saved_.store->PathOf(saved_.manifest.name)))});
     }

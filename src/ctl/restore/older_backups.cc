@@ -10,12 +10,11 @@
 #include "base/text/shell_word.h"
 #include "ctl/backup/location.h"
 #include "ctl/output/progress_report.h"
+#include "ctl/restore/other_backups.h"
 
 namespace almanac::ctl {
 namespace {
 
-/// This covers a week of daily backups. Each comparison reads the archives not yet counted.
-constexpr int kOlderBackupsComparedMax = 7;
 /// An older backup causes a warning if it has at least this many times as many values as the chosen
 /// backup.
 constexpr std::uint64_t kMoreValuesWarningFactor = 2;

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 
+#include "backup/directory.h"
 #include "backup/field_types.h"
 #include "backup/history.h"
 #include "base/text/shell_word.h"
+#include "model/expiry.h"
 
 namespace almanac::ctl {
 namespace {
@@ -58,7 +60,58 @@ std::string FindBackupWithTwoTypes(const backup::SavedBackup& saved, const std::
   return found;
 }
 
+/// The shards of the selection that `older` has saved, and that were dropped before `saved` was
+/// made. Those that have expired meanwhile do not count.
+Result<std::set<ShardId>> FindDroppedShards(const backup::SavedBackup& saved,
+                                            const backup::Manifest& older,
+                                            const backup::RestoreOptions& options) {
+  const model::PublicState& state = saved.metadata.state;
+  const auto listed = backup::SavedShardsOf(state);
+  std::set<ShardId> dropped;
+  for (const backup::ArchiveEntry& entry : older.files) {
+    const bool is_selected = state.databases.Find(entry.database) != nullptr &&
+                             (options.database.empty() || options.database == entry.database) &&
+                             (options.policy.empty() || options.policy == entry.policy);
+    if (is_selected && entry.tsm_bytes > 0 && !listed.contains(entry.shard))
+      dropped.insert(entry.shard);
+  }
+  if (dropped.empty()) return dropped;
+  const auto read =
+      backup::ReadSavedBackup({saved.store, {older.name}}, backup::ArchiveChoice::kNewest);
+  if (!read) return tl::unexpected(read.error());
+  const WallTime made = backup::TimeInFileName(saved.manifest.meta.file_name).value_or(WallTime());
+  for (const auto& [shard, place] : backup::SavedShardsOf(read->metadata.state)) {
+    if (model::CountsAsExpired(model::ExpiryOf(*place.policy, *place.group), made))
+      dropped.erase(shard);
+  }
+  return dropped;
+}
+
 }  // namespace
+
+std::string NameBackupBeforeDrop(const backup::SavedBackup& saved,
+                                 const backup::RestoreOptions& options) {
+  if (saved.is_named || saved.only_shard != ShardId() || !saved.manifest.is_almanacs()) return "";
+  std::string warning;
+  int visits = 0;
+  Status read;
+  const Status visited =
+      backup::VisitManifests(*saved.store, saved.older, [&](const backup::Manifest& older) {
+        const auto dropped = FindDroppedShards(saved, older, options);
+        if (!dropped) {
+          read = tl::unexpected(dropped.error());
+        } else if (!dropped->empty()) {
+          warning =
+              "the older backup " + older.name + " holds " + NameShardSet(*dropped) +
+              ", dropped before the newest; if the newest was made after the loss, restore from " +
+              ShellWord(saved.store->PathOf(older.name));
+        }
+        return !read || !warning.empty() || ++visits == kOlderBackupsComparedMax;
+      });
+  if (read) read = visited;
+  return read ? warning
+              : "cannot tell whether an older backup holds dropped shards: " + read.error().message;
+}
 
 std::vector<std::string> NameBetterBackups(const backup::SavedBackup& saved,
                                            const std::set<ShardId>& selected) {
@@ -71,9 +124,9 @@ std::vector<std::string> NameBetterBackups(const backup::SavedBackup& saved,
     }
   }
   if (!outdated.empty()) {
-    warnings.push_back("the backup could not read " + NameShardSet(outdated) +
-                       ", and has an earlier backup's values instead; those lack the corrections "
-                       "and deletes since then");
+    warnings.push_back(
+        "the backup has an earlier backup's values of " + NameShardSet(outdated) +
+        "; if it could not read a shard, those lack the corrections and deletes since then");
   }
   const auto better =
       backup::FindBackupsWithoutDoubt(*saved.store, saved.older, saved.manifest, selected);

@@ -18,6 +18,14 @@
 
 namespace almanac::ctl {
 
+/// How many older backups a restore or a merge examines for lost points: a week of daily ones.
+inline constexpr int kOlderBackupsComparedMax = 7;
+
+/// A warning that names the newest of those backups with shards of the selection that were dropped
+/// before `saved` was made. Empty if there is none, or if the user has named the backup.
+[[nodiscard]] std::string NameBackupBeforeDrop(const backup::SavedBackup& saved,
+                                               const backup::RestoreOptions& options);
+
 /// Warnings that name the older backups with points which the `selected` shards may lack, because
 /// they have a doubt or were given up.
 [[nodiscard]] std::vector<std::string> NameBetterBackups(const backup::SavedBackup& saved,

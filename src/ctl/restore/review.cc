@@ -242,6 +242,9 @@ RestoreReview ReviewRestore(const backup::SavedBackup& saved,
     review.unrestored = backup::FindUnrestoredItems(saved, selection, target.state, target.roles);
   }
   ReviewDoubts(saved, selection, review);
+  if (std::string older = NameBackupBeforeDrop(saved, selection.options); !older.empty()) {
+    review.warnings.push_back(std::move(older));
+  }
   ReviewNames(saved, selection, target, review);
   ReviewNodes(selection, target, review);
   return review;

@@ -49,6 +49,10 @@ class DroppedDatabase(IncidentCase):
         older, path = re.findall(r"older backup (\S+) holds 1000 values.* merge from (.*)",
                                  self.operator.paste(command))[0]
         self.assertEqual(older, manifests(newest)[0])
+        beside = ["restore", "-dry-run", "-db", DATABASE, "-newdb", "other"]
+        self.assertRegex(self.cluster.ctl(*beside, newest.directory).stderr,
+                         f"older backup {older} holds shard 1, dropped .* restore from {re.escape(path)}")
+        self.assertNotIn("older backup", self.cluster.ctl(*beside, newest.answer["path"]).stderr)
         self.operator.paste(command.replace(newest.directory, path))
         self.assertIn(newest.answer["path"], self.cluster.ctl("restore", "-y", newest.answer["path"]).stderr)
         self.finish(OLD + since)

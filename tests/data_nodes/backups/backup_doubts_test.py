@@ -163,7 +163,7 @@ class LostShards(Case):
         self.assertIn("back them up first, into a new directory", " ".join(self.operator.screen().split()))
 
         nightly = self.operator.back_up("-wait", "2s", status=WITH_DOUBTS)
-        self.assertIn("could not read shard 1, and has an earlier backup's values",
+        self.assertIn("an earlier backup's values of shard 1; if it could not read",
                       self.cluster.ctl(*MERGE, "-dry-run", nightly.directory).stderr)
         saved = backup_kit.back_up(self.cluster, "-wait", "2s", name="new", status=WITH_DOUBTS)
         node.stop()
