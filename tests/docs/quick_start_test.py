@@ -193,6 +193,14 @@ class Mishaps(TrialCase):
             f"almanac-trial stop -dir moved; rm -rf {FILES}; almanac-trial start -dir moved; test ! -e {FILES}\n"
             "curl -fsS '127.0.0.2:28086/query?db=db' -d 'q=SELECT count(v) FROM m'"))
 
+    def test_a_cluster_that_was_moved_to_another_file_system_is_stopped(self):
+        self.run_commands(f"almanac-trial start -servers 1 -data 0; cp -a {FILES} copy")
+        self.run_commands("almanac-trial stop -dir copy")
+        self.assertIn("leader", self.run_commands("almanac-trial status"))
+        self.assertIn("leader", self.run_commands(f"rm -r {FILES}; almanac-trial status -dir copy"))
+        self.assertIn("down", self.run_commands("almanac-trial stop -dir copy; almanac-trial status -dir copy"))
+        self.run_commands("almanac-trial start -dir copy; almanac-trial stop -dir copy")
+
     def test_a_user_cannot_stop_the_cluster_of_root(self):
         if "4294967295" not in Path("/proc/self/uid_map").read_text():
             self.skipTest("it needs root")
