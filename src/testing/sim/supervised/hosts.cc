@@ -163,14 +163,14 @@ copies::MergeReport SimHosts::Merge(const copies::Pair& pair, const copies::Merg
   }
   if (options.mode == copies::Mode::kSourceWins) lacking |= differing;
   if (options.mode == copies::Mode::kCompare || lacking.empty()) return report;
-  return WriteLacking(pair, options, progress, stop, ours, lacking, report);
+  return WriteLacking(pair, options, progress, stop, {ours, lacking}, report);
 }
 
 copies::MergeReport SimHosts::WriteLacking(const copies::Pair& pair,
                                            const copies::MergeOptions& options,
                                            copies::Progress& progress, const std::stop_token& stop,
-                                           SimCopy ours, PointSet lacking,
-                                           copies::MergeReport report) {
+                                           Gap gap, copies::MergeReport report) {
+  auto& [ours, lacking] = gap;
   const ShardId shard = pair.shard.id;
   SimHost& source = HostAt(pair.source);
   SimHost& target = HostAt(pair.destination);

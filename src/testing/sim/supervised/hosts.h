@@ -106,12 +106,17 @@ class SimHosts : public copies::ShardCopies, public datanode::NodeCalls {
   void Wait(Duration time, const std::stop_token& stop) const;
   /// What a stream of the flushed copy has. It is empty if the node lists no copy.
   [[nodiscard]] SimCopy Stream(SimHost& host, ShardId shard);
-  /// The part of a merge that writes `lacking`, which it has found in `ours`.
+  /// The points that a merge has found only in the source's copy.
+  struct Gap {
+    SimCopy ours;
+    PointSet lacking;
+  };
+  /// The part of a merge that writes.
   [[nodiscard]] copies::MergeReport WriteLacking(const copies::Pair& pair,
                                                  const copies::MergeOptions& options,
                                                  copies::Progress& progress,
-                                                 const std::stop_token& stop, SimCopy ours,
-                                                 PointSet lacking, copies::MergeReport report);
+                                                 const std::stop_token& stop, Gap gap,
+                                                 copies::MergeReport report);
 };
 
 }  // namespace almanac::testing::sim
