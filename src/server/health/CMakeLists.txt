@@ -9,5 +9,5 @@ almanac_test(health_test PROGRAM shard_tests
           ../../supervisor/process_events_test.cc waiting_nodes_test.cc
   DEPS almanac_server_health almanac_supervisor)
 almanac_test(verification_test PROGRAM shard_tests TIER slow
-  SOURCES verification_schedule_test.cc verification_test.cc
+  SOURCES verification_conflicts_test.cc verification_schedule_test.cc verification_test.cc
   DEPS almanac_sim_shards almanac_server_health LABELS sim)

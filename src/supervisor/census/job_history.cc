@@ -18,6 +18,11 @@ bool HasOmittedOwner(const model::Cluster& cluster, const model::ShardJob& job, 
          std::ranges::any_of(job.absent, [&](NodeId node) { return shard.owners->Contains(node); });
 }
 
+/// False if the comparison has failed, or if queued writes have made the verifier drop its count.
+bool CountsConflicts(const model::ShardVerdict& verdict) {
+  return verdict.is_clean() || (verdict.problem.empty() && verdict.listings != 0);
+}
+
 }  // namespace
 
 std::set<std::pair<ShardId, NodeId>> FailedRefills(const model::Cluster& cluster) {
@@ -107,7 +112,8 @@ std::set<ShardId> ShardsLeftInConflict(const model::Cluster& cluster) {
   std::set<ShardId> shards;
   for (const auto& [shard, time] : found_at) {
     const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard);
-    const bool is_superseded = verdict != nullptr && verdict->compared_at >= time;
+    const bool is_superseded =
+        verdict != nullptr && verdict->compared_at >= time && CountsConflicts(*verdict);
     if (!is_superseded && model::FindShard(cluster, shard)) shards.insert(shard);
   }
   return shards;

@@ -188,7 +188,12 @@ std::set<ShardId> Verifier::ShardsWithUnrecordedFaults(TermState& term,
       }
     });
   }
-  if (has_new_results) shards.merge(ShardsLeftInConflict(cluster));
+  if (!has_new_results) return shards;
+  for (const ShardId shard : ShardsLeftInConflict(cluster)) {
+    // A verdict with a finding must stay, because it may be all that marks a copy as incomplete.
+    const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard);
+    if (verdict == nullptr || verdict->is_clean()) shards.insert(shard);
+  }
   return shards;
 }
 
