@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <variant>
 
+#include "model/conditions/evidence.h"
 #include "model/conditions/observations.h"
 #include "model/jobs/copy_records.h"
 #include "model/lookups.h"
@@ -136,6 +137,7 @@ void JobChecker::OnEntry(const model::Cluster& before, const model::Command& com
     const model::ShardNote* note = model::ObservationsOf(after).notes.Find(shard);
     if (note != nullptr && note->presence != model::ShardPresence::kWritten)
       history.is_loss_known = true;
+    if (supervisor::IsGivenUp(after, shard)) history.was_given_up = true;
     const model::ShardView was = model::FindShard(before, shard);
     const model::ShardView is = model::FindShard(after, shard);
     if (!was || !is) continue;
@@ -219,9 +221,10 @@ void JobChecker::OnRemove(ShardId shard, NodeId node) {
   const std::vector<NodeId> owners = world_.Owners(shard);
   if (!view || !view.is_live || supervisor::IsGivenUp(world_.cluster(), shard)) return;
   // An interrupted upload is removed at once, because no node can read it and it may fill the disk.
+  // A whole one may go once the operator has given the shard up, even if writes have followed.
   const model::CopyRecord* record = model::CopyRecordsOf(world_.cluster()).Find(shard, node);
   if (record != nullptr && record->origin == model::CopyOrigin::kUnfinished &&
-      OnlyOn(shard, node, {}) != shards.at(shard).settled) {
+      (shards.at(shard).was_given_up || OnlyOn(shard, node, {}) != shards.at(shard).settled)) {
     return;
   }
   const auto has_consent = [&](NodeId each) { return HasConsent(world_.cluster(), shard, each); };
@@ -235,6 +238,16 @@ void JobChecker::OnRemove(ShardId shard, NodeId node) {
       std::ranges::none_of(owners, is_unnoticed)) {
     Report(world_.cluster(), shard, node, "deletes points that no owner has");
   }
+}
+
+bool JobChecker::AwaitsRecordOfLoss() const {
+  const model::Cluster& cluster = world_.cluster();
+  return std::ranges::any_of(shards, [&](const auto& each) {
+    const model::ShardView shard = model::FindShard(cluster, each.first);
+    return shard && !each.second.is_loss_known &&
+           model::DisksOfOwners(model::DisksOf(cluster), each.first, *shard.owners)
+               .are_all_displaced();
+  });
 }
 
 void JobChecker::CheckValues() {

@@ -31,6 +31,7 @@ class JobChecker {
     std::map<std::uint64_t, std::uint64_t> settled_values{};
     /// The operator was told of a loss, or has removed the node with the points.
     bool is_loss_known = false;
+    bool was_given_up = false;
   };
 
   /// Observes the world for as long as this object lives.
@@ -48,6 +49,8 @@ class JobChecker {
 
   /// The operator has ordered this job after seeing the disks of `planned`.
   void Consent(model::JobId job, const model::Cluster& planned);
+  /// Whether no owner of some shard has kept its disk, and the leader has not recorded that loss.
+  [[nodiscard]] bool AwaitsRecordOfLoss() const;
   /// No copy that the leader lets queries read has a revived point or a stale value.
   void CheckValues();
   /// CheckValues(); every job has ended; and each owner without a mark has the settled points.

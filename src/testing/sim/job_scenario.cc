@@ -220,12 +220,15 @@ class JobScenario {
                                [](const auto& job) { return model::HasEnded(job->state); });
   }
 
-  /// Runs until no job has been active for longer than the leader needs to start a refill, or to
-  /// record that no owner has kept its disk.
+  /// Runs until no job has been active for longer than the leader needs to start a refill. The
+  /// record that no owner has kept its disk can need two rounds of the census, so it gets 10 s.
   void Settle() {
     const Instant deadline = world_.now() + kScenarioPatience;
     busy_until_ = world_.now() + std::chrono::seconds(15);
-    for (int quiet = 0; quiet < 100 && world_.now() < deadline; ++quiet) {
+    const auto is_settled = [this](int quiet) {
+      return quiet >= 200 || (quiet >= 100 && !checker_.AwaitsRecordOfLoss());
+    };
+    for (int quiet = 0; !is_settled(quiet) && world_.now() < deadline; ++quiet) {
       Tick();
       if (!IsIdle() || !disks_.is_settled() || !strikes_.empty()) quiet = 0;
     }
