@@ -169,8 +169,9 @@ class ForcedRemovals(Case):
         self.assertIn(undelivered, planned)
         self.assertNotIn("empty", planned)
         self.assert_ends(self.start("heal"))
-        for flags in (["-force"], []):
-            self.assertIn(undelivered, self.ctl("remove-data", *flags, "-dry-run", dead.tcp))
+        self.assertIn(undelivered, self.ctl("remove-data", "-force", "-dry-run", dead.tcp))
+        for flags in (["-dry-run"], []):
+            self.assertIn("only copy of the newest writes", self.ctl("remove-data", *flags, dead.tcp, status=1))
         self.assertRegex(self.ctl("remove-data", "-force", dead.tcp), "warning: .*writes that it had not delivered")
         self.finish(OLD)
 
