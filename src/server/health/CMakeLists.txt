@@ -7,7 +7,7 @@ almanac_library(server_health SOURCES advice_json.cc capacity_reason.cc catch_up
 almanac_test(health_test PROGRAM shard_tests
   SOURCES catch_up_reason_test.cc causes_test.cc clock_votes_test.cc health_test.cc node_reasons_test.cc shard_map_test.cc shard_reasons_test.cc
           ../../supervisor/process_events_test.cc waiting_nodes_test.cc
-  DEPS almanac_server_health almanac_supervisor)
+  DEPS almanac_server_health almanac_supervisor almanac_supervisor_orders)
 almanac_test(verification_test PROGRAM shard_tests TIER slow
   SOURCES verification_conflicts_test.cc verification_schedule_test.cc verification_test.cc
   DEPS almanac_sim_shards almanac_server_health LABELS sim)
