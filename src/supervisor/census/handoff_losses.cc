@@ -256,6 +256,11 @@ bool HandoffLosses::Settle(const Arrival& arrival, CensusReport* report, MissedW
   const auto target =
       std::ranges::find(report->nodes, id, [](const auto& each) { return each.node.id; });
   if (target == report->nodes.end()) return true;
+  // The queue went to an earlier process, so the present one has its points from elsewhere.
+  if (arrival.points > 0 && target->presence.HasEndedSince(arrival.ended_at)) {
+    AddLoss(arrival.queue, missed);
+    return true;
+  }
   const bool is_back = !targets_[id].is_away;
   if (is_back && (target->hides_statistics || arrival.points == 0)) return true;
   const NodeActivity* reading = target->activity.get();

@@ -265,6 +265,17 @@ TEST_F(HandoffLossesTest, AProcessThatNoPingHasSeenCannotHaveTakenAQueue) {
   EXPECT_TRUE(Read()) << "the present process has stored nothing";
 }
 
+TEST_F(HandoffLossesTest, ThePointsOfAProcessThatStartedAfterAQueueEndedProveNothing) {
+  Append(10);
+  EXPECT_FALSE(Read());
+  Purge();
+  EXPECT_FALSE(Read());
+  Return();
+  target().presence.start.after = now_ + 1s;
+  target_.shards[kShard].points = 50;
+  EXPECT_TRUE(Read());
+}
+
 TEST_F(HandoffLossesTest, AQueueThatEndsWhileItsTargetSeemsDownAwaitsTheNextPings) {
   for (const bool has_returned : {false, true}) {
     Append(10);
