@@ -37,7 +37,12 @@ bool IsBehind(const fitness::JudgedShard& shard, NodeId node) {
 }  // namespace
 
 bool IsDonorBehind(const model::Cluster& cluster, const CensusReport& census, ShardId shard,
-                   NodeId donor) {
+                   NodeId donor, bool has_responded) {
+  const DataNodeReport* node = census.Find(donor);
+  if (has_responded && node != nullptr && node->state == DataNodeState::kDown &&
+      !PLANTED(BehindDonorIsFresh)) {
+    return true;
+  }
   return IsBehind(fitness::Judge(fitness::Evidence{census, cluster}).OfShard(shard), donor);
 }
 

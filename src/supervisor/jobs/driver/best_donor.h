@@ -17,8 +17,9 @@ namespace almanac::supervisor {
 [[nodiscard]] NodeId BestDonor(const model::Cluster& cluster, const CensusReport& census,
                                ShardId shard, NodeId source);
 
-/// Whether that owner's copy still lacks points that handoff or a job will bring.
+/// Whether that owner's copy still lacks points that handoff or a job will bring. An owner that
+/// `has_responded`, but that the census counts as down, has just returned and has not caught up.
 [[nodiscard]] bool IsDonorBehind(const model::Cluster& cluster, const CensusReport& census,
-                                 ShardId shard, NodeId donor);
+                                 ShardId shard, NodeId donor, bool has_responded);
 
 }  // namespace almanac::supervisor

@@ -143,5 +143,18 @@ TEST(BestDonor, TakesASizeOnlyAsAHint) {
   });
 }
 
+TEST(BestDonor, ADonorThatRespondsWhileItCountsAsDownIsBehind) {
+  InWorld([](World& world) {
+    const ShardId shard = world.AddShard({kA, kC}, 1);
+    CensusReport census = *world.TakeCensus();
+    EXPECT_FALSE(IsDonorBehind(world.cluster(), census, shard, kA, /*has_responded=*/true));
+    for (DataNodeReport& node : census.nodes) {
+      if (node.node.id == kA) node.state = DataNodeState::kDown;
+    }
+    EXPECT_TRUE(IsDonorBehind(world.cluster(), census, shard, kA, /*has_responded=*/true));
+    EXPECT_FALSE(IsDonorBehind(world.cluster(), census, shard, kA, /*has_responded=*/false));
+  });
+}
+
 }  // namespace
 }  // namespace almanac::supervisor::job_test

@@ -191,15 +191,15 @@ ShardObservation ShardIo::UseCopies(const Request& request, Freshness& freshness
     case OperationKind::kUpload:
       return Upload(request);
     case OperationKind::kMerge: {
-      const auto is_behind = [&] {
+      const auto is_behind = [&](bool has_responded) {
         return request.operation.mode == copies::Mode::kTail && env_.census &&
                IsDonorBehind(*env_.store.cluster(), *env_.census(), request.at.task().shard,
-                             request.node.id);
+                             request.node.id, has_responded);
       };
       // The donor can catch up during the merge, or the census can notice its absence only then.
-      const bool was_behind = is_behind();
+      const bool was_behind = is_behind(/*has_responded=*/false);
       ShardObservation seen = Merge(request, freshness.landed_by);
-      seen.is_donor_behind = was_behind || is_behind();
+      seen.is_donor_behind = was_behind || is_behind(seen.code == OperationCode::kOk);
       return seen;
     }
     case OperationKind::kProbe:
