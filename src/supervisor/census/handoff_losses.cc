@@ -47,6 +47,11 @@ bool MayHaveDeletedSegment(const Deliveries& earlier, const Deliveries& later) {
           Signed(earlier.disk_bytes) + FramedBytes(later) >= kSegmentBytes);
 }
 
+/// A purge closes the files of a delivered queue, and only then stops listing it.
+bool IsBeingPurged(const Deliveries& queue) {
+  return queue.disk_bytes == 0 && queue.bytes_read >= queue.bytes_written;
+}
+
 std::uint64_t WritesOfListedQueues(const NodeActivity& sender) {
   std::uint64_t writes = 0;
   for (const auto& [key, queue] : sender.statistics.handoff.queues) writes += queue.writes;
@@ -83,7 +88,7 @@ bool QueueAccount::Update(const Deliveries& listed, Instant now) {
   const Deliveries earlier = std::exchange(last_, listed);
   const bool has_succeeded = listed.succeeded > earlier.succeeded;
   const bool has_failed = listed.failed > earlier.failed;
-  if (MayHaveDeletedSegment(earlier, listed)) unstored_.reset();
+  if (MayHaveDeletedSegment(earlier, listed) || IsBeingPurged(listed)) unstored_.reset();
   const std::int64_t excess = Excess(earlier, listed);
   const std::int64_t unstored = Unstored(earlier, listed);
   const bool has_dropped = listed.dropped > earlier.dropped;

@@ -255,6 +255,21 @@ TEST_F(HandoffLossesTest, ThePurgeOfADeliveredQueueIsNoLoss) {
   EXPECT_FALSE(Read()) << "after a reading that showed it empty";
 }
 
+TEST_F(HandoffLossesTest, AQueueThatIsReadDuringItsPurgeHasLostOnlyWhatItHasNotDelivered) {
+  for (const std::uint64_t delivered : {10U, 9U}) {
+    target().state = DataNodeState::kDown;
+    Append(10);
+    EXPECT_FALSE(Read());
+    Return();
+    Deliver(delivered);
+    EXPECT_FALSE(Read());
+    queue().disk_bytes = 0;
+    EXPECT_EQ(Read(), delivered < 10);
+    Purge();
+    static_cast<void>(Read());
+  }
+}
+
 TEST_F(HandoffLossesTest, AProcessThatNoPingHasSeenCannotHaveTakenAQueue) {
   Append(10);
   EXPECT_FALSE(Read());
