@@ -24,6 +24,8 @@ from status_kit import status, wait_status
 #: DATABASE is spread over three nodes, and this one lives on x and y.
 PAIR = "pair"
 REFUSAL_SECONDS = 600
+#: Two rounds of a census that waits for a host which is off.
+FOLLOWERS_CAUTION_SECONDS = 12
 RETRY_SECONDS = 40
 RESAMPLE_SECONDS = 20
 
@@ -151,6 +153,8 @@ class ThreeHosts(Hosts, unittest.TestCase):
         self.assertTrue(data_node.continuous_query_runners([self.x, self.y], 60))
 
     def check_no_node_is_barred_without_a_leader(self):
+        # A follower that has just seen a restart refuses that node, because the leader may not have recorded it.
+        time.sleep(FOLLOWERS_CAUTION_SECONDS)
         self.assert_admitted_without_a_leader([self.x, self.y])
 
     def check_a_new_backlog_still_bars_the_node(self):
