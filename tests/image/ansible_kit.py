@@ -206,9 +206,14 @@ class SiteTest(unittest.TestCase):
     def kill_site_at(self, text):
         with self.start_play("site") as process:
             try:
-                pc.wait_for(f"the playbook prints {text!r}", lambda: text in self.output(), 600, 0.05)
+                pc.wait_for(f"the playbook prints {text!r}",
+                            lambda: text in self.output() or process.poll() is not None, 600, 0.05)
             finally:
-                os.killpg(process.pid, signal.SIGKILL)
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(process.pid, signal.SIGKILL)
+                if text not in self.output():
+                    print(self.output()[-6000:], flush=True)
+        self.assertTrue(text in self.output(), f"the playbook has ended without printing {text!r}")
         self.assert_no_secret(self.output())
 
     def output(self):
