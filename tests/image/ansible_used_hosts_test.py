@@ -191,7 +191,10 @@ class UsedHosts(kit.SiteTest):
         for path in ("root/cluster", "etc/default/influxd-backup", "var/backups/influxdb"):
             run("cp", "-a", old.root / path, self.admin.root / path)
         with self.under_traffic(), self.unchanged(*THREE.split()):
-            self.follow("Steps", slice(0, 3, 2))
+            self.follow("Steps", slice(1))
+            self.play()
+        # Unlike the manual's inventory, this one names no trusted networks.
+        self.assertIn("WARNING: port 8088 of the data nodes reads and deletes points", self.output())
         self.admin.shell("systemctl is-active influxd-backup.timer; influxd-ctl backup -verify /var/backups/influxdb")
 
     def retire_one_of_three(self):
