@@ -126,7 +126,9 @@ class Life(kit.SiteTest):
             with self.without_ssh(*THREE.split()):
                 self.assertNotEqual(process.wait(600), 0)
         self.assertEqual(self.output().count("PLAY [Reboot one host]"), 1)
-        self.assert_printed(f"[{stopped(self.output())[0].split(':')[0]}]: UNREACHABLE")
+        # A host that must hand over the floating address is found unreachable before its maintenance starts.
+        (lost,) = set(re.findall(r"\[(\w+)\]: UNREACHABLE", self.output()))
+        self.assertLessEqual({node.split(":")[0] for node in stopped(self.output())}, {lost})
 
     def reboot(self):
         querier, before = self.querier(), {name: host.init for name, host in self.hosts.items()}
