@@ -77,6 +77,18 @@ def pack_released(commit, version, packages, folder, names=("meta", "ctl")):
             run("dpkg-deb", "-Znone", "--build", tree, folder)
 
 
+def kill_with_descendants(pid):
+    """Since ansible-core 2.19, each worker has its own process group."""
+    with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            for children in Path(f"/proc/{pid}/task").glob("*/children"):
+                for child in children.read_text().split():
+                    kill_with_descendants(int(child))
+        finally:
+            os.kill(pid, signal.SIGKILL)
+
+
 @contextlib.contextmanager
 def repeating(work, pause):
     """Calls `work` in a thread, and fails at the end if it has raised anything."""
@@ -209,10 +221,13 @@ class SiteTest(unittest.TestCase):
                 pc.wait_for(f"the playbook prints {text!r}",
                             lambda: text in self.output() or process.poll() is not None, 600, 0.05)
             finally:
-                with contextlib.suppress(ProcessLookupError):
-                    os.killpg(process.pid, signal.SIGKILL)
+                kill_with_descendants(process.pid)
                 if text not in self.output():
                     print(self.output()[-6000:], flush=True)
+        # A module outlives its SSH connection, and must not change its host while the next run examines it.
+        for host in self.hosts.values():
+            pc.wait_for("the killed run's modules have ended",
+                        lambda host=host: not host.shell("grep -ls 'Ansibal[l]Z' /proc/[0-9]*/cmdline || true"), 180, 0.5)
         self.assertTrue(text in self.output(), f"the playbook has ended without printing {text!r}")
         self.assert_no_secret(self.output())
 

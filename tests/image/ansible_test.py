@@ -122,13 +122,11 @@ class Life(kit.SiteTest):
 
     def lose_ssh_before_a_reboot(self):
         with self.start_play("reboot") as process:
-            kit.pc.wait_for("the hosts have passed the checks", lambda: "Plan the reboots" in self.output(), 600, 0.05)
+            kit.pc.wait_for("the first maintenance starts", lambda: "its nodes may stop]" in self.output(), 600, 0.05)
             with self.without_ssh(*THREE.split()):
                 self.assertNotEqual(process.wait(600), 0)
         self.assertEqual(self.output().count("PLAY [Reboot one host]"), 1)
-        # A host that must hand over the floating address is found unreachable before its maintenance starts.
-        (lost,) = set(re.findall(r"\[(\w+)\]: UNREACHABLE", self.output()))
-        self.assertLessEqual({node.split(":")[0] for node in stopped(self.output())}, {lost})
+        self.assert_printed(f"[{stopped(self.output())[0].split(':')[0]}]: UNREACHABLE")
 
     def reboot(self):
         querier, before = self.querier(), {name: host.init for name, host in self.hosts.items()}

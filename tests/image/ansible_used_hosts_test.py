@@ -63,7 +63,8 @@ class UsedHosts(kit.SiteTest):
             (self.files / "host_vars").mkdir()
             (self.files / "host_vars/db1.yml").write_text("ansible_python_interpreter: /opt/python/bin/python3")
         self.follow("Steps", slice(1))
-        self.write_inventory(THREE, THREE, BALANCERS, almanac_certificate_names=["influx.test", MOVING_ADDRESS])
+        self.write_inventory(THREE, THREE, BALANCERS, almanac_certificate_names=["influx.test", MOVING_ADDRESS],
+                             almanac_trusted_networks=["10.99.0.0/24"])
 
     @contextlib.contextmanager
     def under_traffic(self):
@@ -191,10 +192,7 @@ class UsedHosts(kit.SiteTest):
         for path in ("root/cluster", "etc/default/influxd-backup", "var/backups/influxdb"):
             run("cp", "-a", old.root / path, self.admin.root / path)
         with self.under_traffic(), self.unchanged(*THREE.split()):
-            self.follow("Steps", slice(1))
-            self.play()
-        # Unlike the manual's inventory, this one names no trusted networks.
-        self.assertIn("WARNING: port 8088 of the data nodes reads and deletes points", self.output())
+            self.follow("Steps", slice(0, 3, 2))
         self.admin.shell("systemctl is-active influxd-backup.timer; influxd-ctl backup -verify /var/backups/influxdb")
 
     def retire_one_of_three(self):
