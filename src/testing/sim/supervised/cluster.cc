@@ -329,14 +329,20 @@ void SupervisedCluster::StartClient() {
 }
 
 void SupervisedCluster::HandOff(SimHost& sender) {
+  constexpr seconds kRetryIntervalMax{10};
   std::erase_if(sender.queues, [](const auto& each) {
     return each.second.points.empty() && !each.second.is_kept;
   });
   for (auto& [key, queue] : sender.queues) {
     SimHost& target = node(key.first);
-    if (queue.points.empty() || (target.takes_writes() && now() < target.takes_handoff_from))
-      continue;
-    sender.Deliver(target, key.second, queue.points);
+    if (queue.points.empty()) continue;
+    if (!target.takes_writes() || now() >= target.takes_handoff_from) {
+      sender.Deliver(target, key.second, queue.points);
+    } else if (queue.counters.bytes_written + queue.counters.succeeded + queue.counters.failed ==
+                   0 &&
+               sender.Uptime() >= kRetryIntervalMax) {
+      ++queue.counters.failed;  // A restarted node does not postpone its first attempt for longer.
+    }
   }
 }
 
