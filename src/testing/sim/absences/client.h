@@ -21,8 +21,9 @@
 
 namespace almanac::testing::sim::absences {
 
-/// A shorter pause or loss of the network can go unnoticed.
-inline constexpr seconds kUnnoticedAbsence{12};
+/// A shorter pause or loss of the network can go unnoticed. Two pings are up to 6 s apart, a ping
+/// fails after 5 s, and the census reports that when its round ends, up to 3 s later.
+inline constexpr seconds kUnnoticedAbsence{14};
 /// A node that has had no fault for this long, and lacks no point, is healthy.
 inline constexpr seconds kRecovery{25};
 /// A new leader has read the queues and reached the gateways within this time.

@@ -26,6 +26,9 @@ inline constexpr std::chrono::minutes kOverdueAfter{10};
 /// A leader that has barred a node for this long has had the time to commit why.
 inline constexpr seconds kRecording{2};
 
+/// A gateway gets the verdict that follows from a commit within this time.
+inline constexpr milliseconds kVerdictDelivery{300};
+
 class OwedChecker {
  public:
   explicit OwedChecker(Stage& cluster) : cluster_(cluster) {}
@@ -109,7 +112,9 @@ class OwedChecker {
     std::map<ShardId, PointSet> owed{};
     std::set<ShardId> owned{};
     std::map<ShardId, PointSet> stranded{};  ///< On a sender that was away during its job.
-    std::set<ShardId> inherited{};  ///< A job has filled these from a copy that was owed points.
+    /// When it became an owner of each shard that a job has filled from a copy that was owed
+    /// points.
+    std::map<ShardId, Instant> inherited{};
     std::unique_ptr<supervisor::fitness::ReadinessQuestion> question{};  ///< Not answered yet.
     bool was_undecided = false;
     std::string readiness{};
@@ -161,7 +166,7 @@ class OwedChecker {
       const std::uint64_t last = cluster_.shards.at(id).last_point;
       history.owed[id] -= PointSet::Range(last - std::min(last, kJoinLagPoints), last);
       if (history.owed[id].empty()) return;
-      history.inherited.insert(id);
+      history.inherited[id] = now();
       cluster_.Tally("a new owner has joined without owed points");
     } else if (history.inherited.contains(id) && IsFilled(cluster_.cluster(), host, id)) {
       for (const SimHost& sender : cluster_.hosts) {
@@ -201,6 +206,7 @@ class OwedChecker {
   // These two return the stated rule that lets the owed node serve, or null.
   [[nodiscard]] const char* LimitOfClients(const SimHost& host, ShardId id) {
     if (hosts_[&host].inherited.contains(id)) {
+      if (hosts_[&host].was_undecided) return "without a leader, a lagging node is not refused";
       const auto is_donor = [&](const SimHost* other) { return IsFitFor(*other, {}); };
       const auto lags = [&](const SimHost& other) {
         return &other != &host && IsFilled(cluster_.cluster(), other, {});
@@ -220,6 +226,8 @@ class OwedChecker {
         history.seen_at > now() - kNewLeader) {
       return "a short outage leaves the gateway its old verdict";
     }
+    if (history.inherited.contains(id) && now() < history.inherited.at(id) + kVerdictDelivery)
+      return "the gateway has yet to learn of the join";
     if (host.gate()->wait_end().has_value() && !IsLeaderSettled())
       return "the gateway has no verdict";
     const auto is_fit = [&](const SimHost* other) {
@@ -230,9 +238,9 @@ class OwedChecker {
 
   void Judge(const SimHost& host, ShardId id, const std::string& use, const char* limit) {
     History& history = hosts_[&host];
-    if (history.inherited.contains(id) && !IsFilled(cluster_.cluster(), host, id) &&
+    if (history.inherited.contains(id) &&
         (history.owed[id] - host.PointsOf(id) - history.stranded[id]).empty()) {
-      limit = "a job has ended without the writes on an absent sender";
+      limit = "a job has filled the copy without the writes on an absent sender";
     }
     if (!history.seen_at && !history.inherited.contains(id))
       limit = "no leader has had the time to see the absence";
