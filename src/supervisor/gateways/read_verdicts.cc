@@ -5,9 +5,21 @@
 #include <algorithm>
 
 #include "base/digest.h"
+#include "model/jobs/shard_jobs.h"
 #include "supervisor/census/catch_up_watch.h"
 
 namespace almanac::supervisor {
+
+IncomingCopies FindIncomingCopies(const model::Cluster& cluster) {
+  IncomingCopies found;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    job->ForEachUnfinished([&](std::size_t /*position*/, const model::ShardTask& task) {
+      if (task.step == model::TaskStep::kCopy) found[task.shard].insert(task.destination);
+      return false;
+    });
+  }
+  return found;
+}
 
 std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
                                          const std::set<NodeId>& restarted,
@@ -19,8 +31,16 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
     return found != previous.end() && !std::ranges::binary_search(found->second.behind, shard);
   };
   std::map<NodeId, ReadVerdict> verdicts;
+  const auto cover = [&](NodeId node, ShardId shard, bool is_fit) {
+    ReadVerdict& verdict = verdicts[node];
+    verdict.covered.push_back(shard);
+    if (!is_fit) verdict.behind.push_back(shard);
+    verdict.id += DigestBuilder().Add(shard.value()).Add(std::uint64_t{is_fit}).Finish().value;
+  };
+  const IncomingCopies incoming = FindIncomingCopies(judge.cluster());
   ForEachKeptShard(judge.cluster(), [&](const auto&, const auto&, const model::Shard& shard) {
-    if (shard.owners.size() < 2) return;
+    const auto heirs = incoming.find(shard.id);
+    if (shard.owners.size() < 2 && heirs == incoming.end()) return;
     const fitness::JudgedShard judged = judge.OfShard(shard);
     bool accepts_next_best = false;
     bool accepts_silent_senders = false;
@@ -41,12 +61,11 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
     accepts_silent_senders = accepts_next_best && std::ranges::none_of(judged.copies, is_fit);
     const auto fit_count = std::ranges::count_if(judged.copies, is_fit);
     for (const fitness::JudgedCopy& copy : judged.copies) {
-      if (fit_count == (is_fit(copy) ? 1 : 0)) continue;
-      ReadVerdict& verdict = verdicts[copy.id()];
-      verdict.covered.push_back(shard.id);
-      if (!is_fit(copy)) verdict.behind.push_back(shard.id);
-      verdict.id +=
-          DigestBuilder().Add(shard.id.value()).Add(std::uint64_t{is_fit(copy)}).Finish().value;
+      if (fit_count > (is_fit(copy) ? 1 : 0)) cover(copy.id(), shard.id, is_fit(copy));
+    }
+    if (heirs == incoming.end() || fit_count == 0) return;
+    for (const NodeId heir : heirs->second) {
+      if (judged.Find(heir) == nullptr) cover(heir, shard.id, /*is_fit=*/false);
     }
   });
   std::erase_if(verdicts, [](const auto& each) { return each.second.behind.empty(); });

@@ -23,6 +23,12 @@ struct ReadVerdict {
   wire::DownMembers down{};        ///< The desk adds these, which are the same for all nodes.
 };
 
+using IncomingCopies = std::map<ShardId, std::set<NodeId>>;
+
+/// The copies that jobs are filling on nodes which do not own them yet. They count as behind,
+/// because other nodes can learn of a join before the gateway gets the verdict that follows it.
+[[nodiscard]] IncomingCopies FindIncomingCopies(const model::Cluster& cluster);
+
 /// Returns the verdicts of the nodes that are behind in a shard. The nodes in `restarted` count as
 /// starting. Those in `unchecked` may have missed writes, and are read only if no owner is fit.
 /// `previous` is the last result. Visits every shard group.

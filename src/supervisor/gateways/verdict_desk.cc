@@ -62,8 +62,8 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report) {
       can_reuse = false;
     }
   }
-  Inputs inputs{report.shards, cluster->index(), cluster->private_state().observations, unfit,
-                unchecked};
+  Inputs inputs{report.shards, cluster->index(), cluster->private_state().observations,
+                unfit,         unchecked,        FindIncomingCopies(*cluster)};
   if (can_reuse && inputs == inputs_) return;
   inputs_ = can_reuse ? std::move(inputs) : Inputs();
   verdicts_ = JudgeReads(judge, restarted, unchecked, verdicts_);

@@ -49,11 +49,11 @@ class VerdictDesk {
     VerdictRequest request;
     Instant until;
   };
-  /// All that the verdicts depend on: the tally, the metadata, the nodes unfit for any read, and
-  /// the unchecked nodes.
-  using Inputs =
-      std::tuple<std::shared_ptr<const ShardTally>, MetaIndex,
-                 std::shared_ptr<const model::Observations>, std::set<NodeId>, std::set<NodeId>>;
+  /// All that the verdicts depend on: the tally, the metadata, the nodes unfit for any read, the
+  /// unchecked nodes, and the incoming copies.
+  using Inputs = std::tuple<std::shared_ptr<const ShardTally>, MetaIndex,
+                            std::shared_ptr<const model::Observations>, std::set<NodeId>,
+                            std::set<NodeId>, IncomingCopies>;
 
   void Answer();
   void UpdateVerdicts(const CensusReport& report);

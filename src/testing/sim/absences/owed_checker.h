@@ -26,9 +26,6 @@ inline constexpr std::chrono::minutes kOverdueAfter{10};
 /// A leader that has barred a node for this long has had the time to commit why.
 inline constexpr seconds kRecording{2};
 
-/// A gateway gets the verdict that follows from a commit within this time.
-inline constexpr milliseconds kVerdictDelivery{300};
-
 class OwedChecker {
  public:
   explicit OwedChecker(Stage& cluster) : cluster_(cluster) {}
@@ -112,9 +109,7 @@ class OwedChecker {
     std::map<ShardId, PointSet> owed{};
     std::set<ShardId> owned{};
     std::map<ShardId, PointSet> stranded{};  ///< On a sender that was away during its job.
-    /// When it became an owner of each shard that a job has filled from a copy that was owed
-    /// points.
-    std::map<ShardId, Instant> inherited{};
+    std::set<ShardId> inherited{};  ///< A job has filled these from a copy that was owed points.
     std::unique_ptr<supervisor::fitness::ReadinessQuestion> question{};  ///< Not answered yet.
     bool was_undecided = false;
     std::string readiness{};
@@ -166,7 +161,7 @@ class OwedChecker {
       const std::uint64_t last = cluster_.shards.at(id).last_point;
       history.owed[id] -= PointSet::Range(last - std::min(last, kJoinLagPoints), last);
       if (history.owed[id].empty()) return;
-      history.inherited[id] = now();
+      history.inherited.insert(id);
       cluster_.Tally("a new owner has joined without owed points");
     } else if (history.inherited.contains(id) && IsFilled(cluster_.cluster(), host, id)) {
       for (const SimHost& sender : cluster_.hosts) {
@@ -226,8 +221,6 @@ class OwedChecker {
         history.seen_at > now() - kNewLeader) {
       return "a short outage leaves the gateway its old verdict";
     }
-    if (history.inherited.contains(id) && now() < history.inherited.at(id) + kVerdictDelivery)
-      return "the gateway has yet to learn of the join";
     if (host.gate()->wait_end().has_value() && !IsLeaderSettled())
       return "the gateway has no verdict";
     const auto is_fit = [&](const SimHost* other) {
