@@ -225,9 +225,9 @@ class SiteTest(unittest.TestCase):
                 if text not in self.output():
                     print(self.output()[-6000:], flush=True)
         # A module outlives its SSH connection, and must not change its host while the next run examines it.
+        find_modules = "grep -ls 'Ansibal[l]Z' /proc/[0-9]*/cmdline || true"
         for host in self.hosts.values():
-            pc.wait_for("the killed run's modules have ended",
-                        lambda host=host: not host.shell("grep -ls 'Ansibal[l]Z' /proc/[0-9]*/cmdline || true"), 180, 0.5)
+            pc.wait_for("the killed run's modules have ended", lambda host=host: not host.shell(find_modules), 180, 0.5)
         self.assertTrue(text in self.output(), f"the playbook has ended without printing {text!r}")
         self.assert_no_secret(self.output())
 
