@@ -36,7 +36,9 @@ class OwedChecker {
                .changed_at = now(),
                .is_away = true,
                .owed = std::move(history.owed),
-               .owned = std::move(history.owned)};
+               .owned = std::move(history.owned),
+               .stranded = std::move(history.stranded),
+               .inherited = std::move(history.inherited)};
   }
   /// `has_restarted`: the node's process is a new one, which a leader can see afterwards.
   void NoteReturn(const SimHost& host, bool has_restarted) {
@@ -108,8 +110,8 @@ class OwedChecker {
     Instant doubted_at{};  ///< The last time at which that did not hold.
     std::map<ShardId, PointSet> owed{};
     std::set<ShardId> owned{};
-    std::map<ShardId, PointSet> stranded{};  ///< On a sender that was away during its job.
-    std::set<ShardId> inherited{};  ///< A job has filled these from a copy that was owed points.
+    std::map<ShardId, PointSet> stranded{};   ///< On a sender that was away during its job.
+    std::map<ShardId, PointSet> inherited{};  ///< What its job's donor was owed at the join.
     std::unique_ptr<supervisor::fitness::ReadinessQuestion> question{};  ///< Not answered yet.
     bool was_undecided = false;
     std::string readiness{};
@@ -126,6 +128,13 @@ class OwedChecker {
   [[nodiscard]] bool IsOwed(const SimHost& host, ShardId id) {
     return Owns(host, cluster_.shards.at(id)) &&
            !(hosts_[&host].owed[id] - host.PointsOf(id)).empty();
+  }
+  /// Whether the rules for a new owner apply, instead of those for a node that has returned.
+  [[nodiscard]] bool LacksOnlyInherited(const SimHost& host, ShardId id) {
+    History& history = hosts_[&host];
+    const auto found = history.inherited.find(id);
+    return found != history.inherited.end() &&
+           (history.owed[id] - host.PointsOf(id) - found->second).empty();
   }
 
   /// Whether a load balancer that has kept asking has got a positive answer for the running host.
@@ -161,7 +170,7 @@ class OwedChecker {
       const std::uint64_t last = cluster_.shards.at(id).last_point;
       history.owed[id] -= PointSet::Range(last - std::min(last, kJoinLagPoints), last);
       if (history.owed[id].empty()) return;
-      history.inherited.insert(id);
+      history.inherited[id] = history.owed[id];
       cluster_.Tally("a new owner has joined without owed points");
     } else if (history.inherited.contains(id) && IsFilled(cluster_.cluster(), host, id)) {
       for (const SimHost& sender : cluster_.hosts) {
@@ -200,7 +209,7 @@ class OwedChecker {
 
   // These two return the stated rule that lets the owed node serve, or null.
   [[nodiscard]] const char* LimitOfClients(const SimHost& host, ShardId id) {
-    if (hosts_[&host].inherited.contains(id)) {
+    if (LacksOnlyInherited(host, id)) {
       if (hosts_[&host].was_undecided) return "without a leader, a lagging node is not refused";
       const auto is_donor = [&](const SimHost* other) { return IsFitFor(*other, {}); };
       const auto lags = [&](const SimHost& other) {
@@ -231,12 +240,11 @@ class OwedChecker {
 
   void Judge(const SimHost& host, ShardId id, const std::string& use, const char* limit) {
     History& history = hosts_[&host];
-    if (history.inherited.contains(id) &&
-        (history.owed[id] - host.PointsOf(id) - history.stranded[id]).empty()) {
+    const bool is_new_owner = LacksOnlyInherited(host, id);
+    if (is_new_owner && (history.owed[id] - host.PointsOf(id) - history.stranded[id]).empty()) {
       limit = "a job has filled the copy without the writes on an absent sender";
     }
-    if (!history.seen_at && !history.inherited.contains(id))
-      limit = "no leader has had the time to see the absence";
+    if (!history.seen_at && !is_new_owner) limit = "no leader has had the time to see the absence";
     if (limit != nullptr) return cluster_.Tally(std::string("limit: ") + limit);
     cluster_.Expect(false, host,
                     "is owed points of shard " + std::to_string(id.value()) + ", but " + use);
