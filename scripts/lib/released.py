@@ -27,9 +27,11 @@ LEVEL_11 = "3b91302"
 VERSION_0_9 = "d4a9a35"
 #: Version 0.10.0.
 LEVEL_12 = "114e970"
+#: Version 0.11.0, which is also at feature level 12.
+VERSION_0_11 = "a76df53"
 
 ALL = (FIRST, LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9, LEVEL_10, LEVEL_11, VERSION_0_9,
-       LEVEL_12)
+       LEVEL_12, VERSION_0_11)
 LAST = ALL[-1]
 #: The release check builds and runs only these. In ALMANAC_RELEASES, the word "sample" stands for them.
 SAMPLE = f"{FIRST} {LAST}"
