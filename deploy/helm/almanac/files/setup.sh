@@ -4,20 +4,24 @@
 #
 # The setup steps of the chart and of the Compose file. influxd-ctl reads its settings from INFLUXD_CTL_*.
 #
-#   release         creates the first admin, and the user for Prometheus if METRICS_USER is set; adds
-#                   NEW_META_NODES and NEW_DATA_NODES, and then starts a rebalance if REBALANCE is set
+#   release         creates the first admin, the user `almanac`, and the user for Prometheus if METRICS_USER is set;
+#                   adds NEW_META_NODES and NEW_DATA_NODES, and then starts a rebalance if REBALANCE is set
 #   zone            writes the label ZONE_LABEL of the Kubernetes node NODE_NAME to a file; needs curl
-#   join            adds the data node NODE_ADDRESS, whose volume is mounted here, and then idles
+#   prepare         before the start of the data node whose volume is mounted here: waits for the user `almanac`,
+#                   unless the node has had it before, and runs index.sh
+#   join            adds that data node as NODE_ADDRESS, sets its labels, and then idles
 #   joined          succeeds while that data node is in the cluster, unless READY_URL responds with 409
-#   all ADDRESS...  for Compose: creates the first admin, adds the data nodes, and then idles
+#   all ADDRESS...  for Compose: creates the first admin and the user `almanac`, adds the data nodes, and then idles
 #
 # `release` and `all` first choose the placement "together", if the cluster is new.
 set -euo pipefail
+shopt -s extglob
 
 volume=/var/lib/influxdb
-# Holds the node's zone. It keeps a node that an operator has removed from being added again.
+# Holds the node's labels. It keeps a node that an operator has removed from being added again.
 added=$volume/added-to-cluster
 zone_file=/run/zone/zone
+tools=/run/tools
 
 # PID 1 ignores a signal that has no handler.
 trap 'exit 143' TERM
@@ -25,6 +29,7 @@ trap 'exit 143' TERM
 retry() { until "$@"; do sleep 2; done; }
 idle() { sleep infinity & wait; }
 has_admin() { [[ $(influxd-ctl user list -o json) == *'"admin":true'* ]]; }
+ensure_account() { "$BASH" "${0%/*}/account.sh" ensure; }
 is_attached() { grep -qs ':8091' "$volume/meta/client.json"; }
 # Any other outcome counts as ready, so the data nodes keep their clients while the meta servers are down.
 is_refused() {
@@ -33,12 +38,10 @@ is_refused() {
   [[ $response == *' 409' ]] && echo "$response"
 }
 
-# A new cluster needs a few seconds to reach the feature level for this command. A cluster that is being upgraded
-# reaches it only after its last server has restarted, so one that has an admin gets a single attempt.
+# A new cluster needs a few seconds to reach the feature level for this command.
 choose_placement() {
   local attempts=30
   retry influxd-ctl user list >/dev/null
-  ! has_admin || attempts=1
   until influxd-ctl placement together -if-new; do
     ((--attempts > 0)) || { echo "The placement is unchanged; see: influxd-ctl placement"; return; }
     sleep 2
@@ -47,10 +50,20 @@ choose_placement() {
 
 create_admin() {
   local users
-  users=$(influxd-ctl user list -o json) || return
-  [[ $users == *'"admin":true'* ]] || INFLUXD_CTL_NEW_PWD=$ADMIN_PASSWORD influxd-ctl user create "$ADMIN_USER" -as-admin
+  # Each user gets a line. No operator knows the password of `almanac`, so that admin does not count.
+  users=$(influxd-ctl user list -o json | sed 's/{"name":"/\n&/g' | sed '/^{"name":"almanac",/d') || return
+  [[ $users != *'"admin":true'* ]] || return 0
+  # A Secret that was made from a file has a final newline.
+  INFLUXD_CTL_NEW_PWD=${ADMIN_PASSWORD%%*([$'\r\n'])} influxd-ctl user create "$ADMIN_USER" -as-admin
 }
 
+create_admins() {
+  choose_placement
+  retry create_admin
+  retry ensure_account
+}
+
+# The Prometheus Operator sends the Secret's exact bytes, so a final newline stays part of this password.
 create_metrics_user() {
   influxd-ctl user show "$METRICS_USER" >/dev/null 2>&1 ||
     INFLUXD_CTL_NEW_PWD=$METRICS_PASSWORD influxd-ctl user create "$METRICS_USER"
@@ -78,12 +91,21 @@ grow() {
   fi
 }
 
+# The node will require an admin for its statistics. Later starts must not depend on the meta servers' quorum.
+prepare() {
+  if ! grep -qs '"index-version"' $added; then
+    echo "Waiting for the first admin and the user almanac"
+    retry ensure_account
+  fi
+  exec "$BASH" "${0%/*}/index.sh" $tools $volume
+}
+
 join() {
-  local zone=
-  [ ! -f $zone_file ] || zone=$(<$zone_file)
+  local labels=
+  [ ! -s $tools/index-version ] || labels=",\"index-version\":\"$(<$tools/index-version)\""
+  [ ! -s $zone_file ] || labels+=",\"zone\":\"$(<$zone_file)\""
   if [ ! -f $added ]; then
     # Without an admin, any client of a data node could create one.
-    echo "Waiting for the first admin"
     retry has_admin
     retry attach
     touch $added
@@ -91,11 +113,11 @@ join() {
     # A power cut has emptied the file. A node that has left the cluster keeps it, with an empty list.
     retry attach_if_listed
   fi
-  # A removed node has lost its label, and needs it if it is added again.
+  # A removed node has lost its labels, and needs them if it is added again.
   is_attached || : >$added
-  if [ -n "$zone" ] && [ "$zone" != "$(<$added)" ]; then
-    retry influxd-ctl node-labels set -nodeid "$NODE_ADDRESS" -labels "{\"zone\":\"$zone\"}"
-    echo "$zone" >$added
+  if [ -n "$labels" ] && [ "${labels#,}" != "$(<$added)" ]; then
+    retry influxd-ctl node-labels set -nodeid "$NODE_ADDRESS" -labels "{${labels#,}}"
+    echo "${labels#,}" >$added
   fi
   idle
 }
@@ -113,20 +135,19 @@ read_zone() {
 
 case ${1:-} in
   release)
-    choose_placement
-    retry create_admin
+    create_admins
     [ -z "${METRICS_USER:-}" ] || retry create_metrics_user
     grow
     ;;
   zone) read_zone ;;
+  prepare) prepare ;;
   join) join ;;
   joined) [ -f $added ] && is_attached && { [ -z "${READY_URL:-}" ] || ! is_refused; } ;;
   all)
-    choose_placement
-    retry create_admin
+    create_admins
     for address in "${@:2}"; do retry influxd-ctl add-data "$address"; done
     touch /tmp/done
     idle
     ;;
-  *) echo "usage: setup.sh release|zone|join|joined|all ADDRESS..." >&2; exit 2 ;;
+  *) echo "usage: setup.sh release|zone|prepare|join|joined|all ADDRESS..." >&2; exit 2 ;;
 esac

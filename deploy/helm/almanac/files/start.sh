@@ -4,27 +4,31 @@
 #
 # Starts a data node of the chart or of the Compose file, whose image may have nothing but influxd.
 #
-#   supply FOLDER          in Almanac's image: copies Bash and the programs below, with their libraries and their loader
-#   run FOLDER COMMAND...  in the node's image: runs repair.sh with those programs, and then becomes COMMAND
-#   ping                   in the node's image: succeeds if the node responds
+#   supply FOLDER [PROGRAM...]  in Almanac's image: copies Bash, the programs below and the PROGRAMs, with their
+#                               libraries and their loader
+#   run FOLDER COMMAND...       in the node's image: runs repair.sh with those programs, and then becomes COMMAND, with
+#                               the index type that index.sh has written to FOLDER
+#   ping                        in the node's image: succeeds if the node responds
 #
 # In any image, a supplied program runs as: FOLDER/ld.so --library-path FOLDER FOLDER/PROGRAM
 verb=${1:-} folder=${2:-}
 programs=(bash grep rm sleep tr wc)
 
 supply() {
-  local paths libraries
+  local paths libraries sums
   set -eo pipefail
-  # Compose repeats this step while nodes use the files.
-  [[ ! -f $folder/complete || $(<"$folder/complete") != "${programs[*]}" ]] || return 0
-  mapfile -t paths < <(type -P "${programs[@]}")
+  paths=$(type -P "${programs[@]}" "$@") || { echo "start.sh: this image lacks one of: $*" >&2; exit 1; }
+  mapfile -t paths <<<"$paths"
   mapfile -t libraries < <(ldd "${paths[@]}" | sed -n 's|^\s[^/]*\(/\S*\) (0x.*|\1|p' | sort -u)
+  sums=$(cksum "${paths[@]}" "${libraries[@]}")
+  # Compose repeats this step while nodes use the files.
+  [[ ! -f $folder/complete || $(<"$folder/complete") != "$sums" ]] || return 0
   cp --remove-destination "${paths[@]}" "${libraries[@]}" "$folder"
   mv "$folder"/ld-* "$folder/ld.so"
   "$folder/ld.so" --library-path "$folder" "$folder/bash" -c :
   # After a power cut, Docker restarts a node without this step.
   sync "$folder"/* "$folder"
-  echo "${programs[*]}" >"$folder/complete"
+  echo "$sums" >"$folder/complete"
 }
 
 # shellcheck disable=SC1091,SC2123,SC2317
@@ -42,11 +46,15 @@ ping() {
 
 case $verb:$folder in
   ping:) ping ;;
-  supply:/*) supply ;;
+  supply:/*) supply "${@:3}" ;;
   run:/*)
     trap 'exit 143' TERM  # PID 1 ignores a signal that has no handler.
     repair
+    if [[ -z ${INFLUXDB_DATA_INDEX_VERSION:-} && -f $folder/index-version ]]; then
+      INFLUXDB_DATA_INDEX_VERSION=$(<"$folder/index-version")
+      export INFLUXDB_DATA_INDEX_VERSION
+    fi
     exec "${@:3}"
     ;;
-  *) echo "usage: start.sh supply FOLDER | run FOLDER COMMAND... | ping" >&2; exit 2 ;;
+  *) echo "usage: start.sh supply FOLDER [PROGRAM...] | run FOLDER COMMAND... | ping" >&2; exit 2 ;;
 esac
