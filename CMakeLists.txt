@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-project(almanac VERSION 0.11.0 LANGUAGES CXX)
+project(almanac VERSION 0.12.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

@@ -7,7 +7,7 @@
 openapi: 3.1.0
 info:
   title: Almanac metadata server
-  version: 0.11.0
+  version: 0.12.0
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
     Metadata of a clustered InfluxDB 1.x, replicated by Raft.
