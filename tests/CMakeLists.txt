@@ -7,6 +7,6 @@ if(NOT ALMANAC_PYTHON)
   find_program(ALMANAC_PYTHON python3 REQUIRED)
 endif()
 
-foreach(suite tidy openapi packages https conformance contract sim cluster data_nodes gateway influxdb console image deploy monitoring docs client mission chaos crash compat fuzz)
+foreach(suite tidy openapi packages https conformance contract sim cluster data_nodes gateway influxdb console image deploy access monitoring docs client mission chaos crash compat fuzz)
   add_subdirectory(${suite})
 endforeach()
