@@ -19,7 +19,7 @@ almanac_library(model
     conditions/disks.cc apply/apply_disks.cc conditions/maintenance.cc apply/apply_maintenance.cc
     apply/apply_database_moves.cc apply/moving_groups.cc conditions/evidence.cc apply/evidence_rules.cc
     placement/capacity.cc placement/homes.cc apply/apply_homes.cc apply/home_rules.cc events/describe_homes.cc
-    apply/apply_runners.cc queries/parse_reach.cc queries/query_reach.cc
+    apply/apply_runners.cc queries/parse_reach.cc queries/query_access.cc queries/query_reach.cc
     state_digest.cc apply/subscription_url.cc user.cc
   DEPS almanac_base)
 
@@ -30,7 +30,7 @@ almanac_test(model_event_history_test PROGRAM property_tests OPTIMIZED TIER slow
   SOURCES events/event_history_test.cc DEPS almanac_model)
 almanac_test(model_rules_test PROGRAM state_tests
   SOURCES apply/access_test.cc apply/lease_limits_test.cc apply/origin_rules_test.cc apply/rules_test.cc queries/query_reach_test.cc
-          backups/restores_test.cc
+          backups/restores_test.cc queries/query_access_test.cc
   DEPS almanac_model)
 almanac_test(model_apply_test PROGRAM property_tests OPTIMIZED TIER slow
   SOURCES apply/apply_test.cc apply/scale_test.cc

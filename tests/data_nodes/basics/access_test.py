@@ -42,8 +42,6 @@ class WithDataNode(unittest.TestCase):
 
 
 class NewUsersWithoutRights(WithDataNode):
-    SETTINGS = {**kit.SETTINGS, "new-user-rights": "none"}
-
     def test_chronograf_creates_a_user_and_ticks_one_role(self):
         self.api.must("role", "create", "readers", permissions={"one": ["ReadData"]})
         self.api.must("user", "create", "hr", hash=kit.HASH, permissions={"": ["CreateUserAndRole", "ReadData"]})
@@ -113,6 +111,30 @@ class Access(WithDataNode):
         self.api.must("role", "delete", "readers")
         self.await_access("ql", "one", "")
         self.assertEqual(self.api.get("user", "ql"), {"name": "ql", "permissions": {"two": ["ReadData"]}})
+
+    def test_a_continuous_query_reads_nothing_that_a_reader_of_its_database_may_not(self):
+        def create(name, on, source, user="root"):
+            self.node.query(f"CREATE CONTINUOUS QUERY {name} ON {on} BEGIN SELECT count(v) INTO t FROM {source} "
+                            "GROUP BY time(1h) END", on, credentials=(user, kit.PASSWORD))
+
+        def stored():
+            return [query["Name"] for database in self.cluster.metadata()["Databases"]
+                    for query in database["ContinuousQueries"] if database["Name"] in ("public", "payroll")]
+        for database in ("public", "payroll"):
+            self.cluster.create_database(database, copies=1)
+        create("earlier", "public", "payroll.rp.m")
+        self.api.must("user", "create", "visitor", hash=kit.HASH, permissions={"public": ["ReadData"]})
+        self.await_access("visitor", "public", "r")
+        for source in ("payroll.rp.m", "payroll..m", "m, payroll.rp./.*/", "(SELECT v FROM payroll.rp.m)"):
+            with self.assertRaisesRegex(data_node.RequestError, 'create the query ON .?"payroll', msg=source):
+                create("leak", "public", source, "visitor")
+        self.assertEqual(stored(), ["earlier"])
+        create("earlier", "public", "payroll.rp.m")
+        create("own", "public", "public.rp.m", "visitor")
+        create("advised", "payroll", "payroll.rp.m")
+        self.api.must("role", "create", "clerks", permissions={"payroll": ["ReadData"]}, users=["visitor"])
+        create("granted", "public", "payroll.rp.m", "visitor")
+        self.assertEqual(stored(), ["earlier", "own", "granted", "advised"])
 
     def test_the_data_node_still_takes_its_lease_and_announces_itself(self):
         self.node.create_continuous_query("two")

@@ -5,8 +5,11 @@
 #include <string>
 #include <variant>
 
+#include "model/apply/lower_case.h"
 #include "model/apply/rejections.h"
 #include "model/commands.h"
+#include "model/queries/query_access.h"
+#include "server/failover/data_node_requests.h"
 #include "wire/command_codec.h"
 
 namespace almanac::server {
@@ -44,6 +47,28 @@ Guarded KeepAnAdmin(const Call& call, const std::string& user) {
   return removal.hold;
 }
 
+/// A data node does not say which user has sent the statement, so it must be safe for each.
+Status CheckSources(const Call& call, const model::CreateContinuousQuery& command) {
+  if (!IsDataNode(call.request())) return {};
+  if (Status leads = CheckLeads(call); !leads) return leads;
+  const auto view = call.context().store.view();
+  const model::PublicState& state = view->cluster->public_state();
+  const model::Database* database = state.databases.Find(command.database);
+  if (database == nullptr) return {};
+  const model::ContinuousQuery* stored = database->continuous_queries.Find(command.name);
+  if (stored != nullptr && model::EqualInLowerCase(stored->query, command.query)) return {};
+  const auto leak = model::FindQueryLeak(state, command.database, command.query);
+  if (!leak) return {};
+  const std::string reader = "continuous query refused: user \"" + leak->user +
+                             "\" may read database \"" + command.database + "\", ";
+  return Fail(ErrorCode::kRejected,
+              leak->source ? reader + "but not the query's source \"" + *leak->source +
+                                 "\"; create the query ON \"" + *leak->source + "\""
+                           : reader +
+                                 "and the query's sources cannot be determined; write it "
+                                 "without quoted function names or bound parameters");
+}
+
 /// During an upgrade, the state machine would still apply a stale SetData verbatim.
 Status CheckIsCurrent(const Call& call, const model::SetData& command) {
   if (Status leads = CheckLeads(call); !leads) return leads;
@@ -56,8 +81,9 @@ Status CheckIsCurrent(const Call& call, const model::SetData& command) {
 /// Whether this type has a guard. Other commands, often frequent or large, are not decoded here.
 bool NeedsGuard(const Call& call, int type) {
   switch (type) {
-    case model::CreateUser::kType:
     case model::CreateContinuousQuery::kType:
+      return true;
+    case model::CreateUser::kType:
     case model::CreateSubscription::kType:
     case model::UpdateRetentionPolicy::kType:
       return call.request().body.size() > kNewNameBytesMax;
@@ -96,7 +122,10 @@ Guarded GuardCommand(const Call& call) {
     return set->admin ? Guarded() : KeepAnAdmin(call, set->username);
   }
   const auto* replace = std::get_if<model::SetData>(&*command);
-  const Status checked = replace != nullptr ? CheckIsCurrent(call, *replace) : CheckNames(*command);
+  Status checked = replace != nullptr ? CheckIsCurrent(call, *replace) : CheckNames(*command);
+  if (const auto* query = std::get_if<model::CreateContinuousQuery>(&*command); query && checked) {
+    checked = CheckSources(call, *query);
+  }
   if (!checked) return tl::unexpected(checked.error());
   return {};
 }
