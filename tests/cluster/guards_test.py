@@ -21,7 +21,7 @@ def send(caller, command, **body):
 
 class Guards(unittest.TestCase):
     def setUp(self):
-        cluster = harness.Cluster(1, settings={**kit.SETTINGS, "new-user-rights": "none"})
+        cluster = harness.Cluster(1, settings=kit.SETTINGS)
         (self.node,) = cluster.nodes
         self.node.admin = f"{pc.LOOPBACK}:{pc.free_port()}"
         self.enterContext(kit.formed(cluster))
@@ -38,13 +38,10 @@ class Guards(unittest.TestCase):
     def test_a_command_has_no_effect_beyond_its_permission(self):
         self.root.execute("CreateUser", Name="plain", Hash=kit.HASH, Admin=False)
         plain, maker = kit.Caller(self.node, "plain"), kit.Caller(self.node, "maker")
-        self.assert_refused(403, "CreateDatabase",
-                            lambda: send(plain, "CreateDatabase", Name="db", RetentionPolicy=SHORT))
-        for _ in range(2):
-            plain.execute("CreateDatabase", Name="own", RetentionPolicy=SHORT)
-            plain.execute("CreateDatabase", Name="db")
-        self.assert_refused(403, "CreateDatabase", lambda: send(plain, "CreateDatabase", Name="own"))
+        for fields in ({"Name": "db", "RetentionPolicy": SHORT}, {"Name": "db"}, {"Name": "own"}):
+            self.assert_refused(403, "CreateDatabase", lambda: send(plain, "CreateDatabase", **fields))
         self.root.must("user", "create", "maker", hash=kit.HASH, permissions={"": ["CreateDatabase"]})
+        maker.execute("CreateDatabase", Name="own", RetentionPolicy=SHORT)
         maker.execute("UpdateRetentionPolicy", Database="own", Name="short", Duration=2 * HOUR)
         for database, duration in (("own", HOUR), ("db", 1000 * HOUR)):
             self.assert_refused(403, "DropDatabase", lambda: send(

@@ -75,8 +75,7 @@ struct ReadServices {
 struct AccessServices {
   Authenticator& auth;
   PasswordChecks& passwords;
-  bool are_new_users_admins = true;  ///< new-user-rights
-  bool retention_autocreate = true;
+  bool are_new_users_admins = false;  ///< new-user-rights
 };
 
 class ExpiryGuard;

@@ -73,6 +73,7 @@ def toml_config(directory, http, raft, meta=None, top=None):
         "gossip-frequency": "24h", "pprof-enabled": False,
         "heartbeat-timeout": "200ms", "election-timeout": "200ms",
         "leader-lease-timeout": "100ms", "commit-timeout": "5ms",
+        "new-user-rights": "admin",   # The reference's behaviour; it ignores the key.
     }
     m.update(meta or {})
     t = {"reporting-disabled": True, "hostname": LOOPBACK}

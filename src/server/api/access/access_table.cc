@@ -29,6 +29,7 @@ constexpr auto kAdminRouteRows = std::to_array<AdminRouteRow>({
     {"GET", "/ping", Right::kNone},
     {"GET", "/ui/", Right::kNone},
     {"GET", "/ui/api", Right::kViewAdmin},
+    {"POST", "/ui/sign-out", Right::kAuthenticated},
     {"GET", "/show", Right::kAddRemoveNodeHere},
     {"GET", "/remove-meta", Right::kAddRemoveNodeHere},
     {"POST", "/remove-meta", Right::kAddRemoveNodeHere},
@@ -107,15 +108,6 @@ constexpr std::array kCommandRows = {
 /// The largest command from a non-admin. Larger ones could fill the log and delay other callers.
 constexpr std::size_t kUsersCommandMax = 64 * limits::kKiB;
 
-/// CreateDatabase for an existing database adds a missing policy, and makes it the default.
-bool ChangesExistingDatabase(const model::CreateDatabase& command, const model::Cluster& cluster,
-                             bool retention_autocreate) {
-  const model::Database* database = cluster.public_state().databases.Find(command.name);
-  if (database == nullptr || (!command.retention_policy && !retention_autocreate)) return false;
-  const std::string policy = command.retention_policy ? command.retention_policy->name : "autogen";
-  return database->retention_policies.Find(policy) == nullptr;
-}
-
 bool ShortensRetention(const model::UpdateRetentionPolicy& command, const model::Cluster& cluster) {
   const model::Database* database = cluster.public_state().databases.Find(command.database);
   if (database == nullptr) return false;
@@ -127,8 +119,7 @@ bool ShortensRetention(const model::UpdateRetentionPolicy& command, const model:
 
 /// For a user who is no admin, and a row that names a database.
 Status CheckOnItsDatabase(const Principal& principal, const CommandRow& row,
-                          const model::Command& command, const model::Cluster& cluster,
-                          bool retention_autocreate) {
+                          const model::Command& command, const model::Cluster& cluster) {
   const model::Access& access = cluster.private_state().access;
   const model::User* user = model::FindUser(cluster, principal.user);
   const std::string database = row.database(command);
@@ -138,11 +129,6 @@ Status CheckOnItsDatabase(const Principal& principal, const CommandRow& row,
   }
   Principal on_database = principal;
   on_database.permissions = model::HeldOn(access, *user, database);
-  if (const auto* create = std::get_if<model::CreateDatabase>(&command)) {
-    const model::Grantee* account = access.accounts.Find(user->name);
-    const bool may_create = account == nullptr || !account->is_restricted;
-    if (may_create && !ChangesExistingDatabase(*create, cluster, retention_autocreate)) return {};
-  }
   Status allowed = CheckRight(on_database, row.right);
   const auto* update = std::get_if<model::UpdateRetentionPolicy>(&command);
   if (!allowed || update == nullptr || !ShortensRetention(*update, cluster)) return allowed;
@@ -179,8 +165,7 @@ Right RightOfAdminRoute(std::string_view method, std::string_view path) {
   return Right::kAdmin;
 }
 
-Status CheckCommand(const Principal& principal, std::string_view body, const store::Store& store,
-                    bool retention_autocreate) {
+Status CheckCommand(const Principal& principal, std::string_view body, const store::Store& store) {
   Status is_admin = CheckRight(principal, Right::kAdmin);
   if (is_admin || principal.kind != PrincipalKind::kUser) return is_admin;
   // Check the type first, so that a refused command is never decoded, which can take a GiB.
@@ -191,8 +176,7 @@ Status CheckCommand(const Principal& principal, std::string_view body, const sto
   if (row->database == nullptr) return CheckRight(principal, row->right);
   const auto command = wire::DecodeCommand(body, wire::Source::kClient);
   if (!command) return {};
-  return CheckOnItsDatabase(principal, *row, *command, *store.view()->cluster,
-                            retention_autocreate);
+  return CheckOnItsDatabase(principal, *row, *command, *store.view()->cluster);
 }
 
 }  // namespace almanac::server

@@ -41,6 +41,6 @@ enum class Case { kTakeQuerierLease, kAnnounceDataNode, kChangeOtherUser };
 /// Whether `principal` may send `body` to POST /execute. Bytes that are no command pass, because
 /// the store refuses them with the reason.
 [[nodiscard]] Status CheckCommand(const Principal& principal, std::string_view body,
-                                  const store::Store& store, bool retention_autocreate);
+                                  const store::Store& store);
 
 }  // namespace almanac::server

@@ -85,8 +85,7 @@ void ProposeIfExpired(const CallPtr& call) {
 
 void DecodeAndPropose(const CallPtr& call) {
   const ApiContext& context = call->context();
-  if (const Status may = CheckCommand(call->principal(), call->request().body, context.store,
-                                      context.access.retention_autocreate);
+  if (const Status may = CheckCommand(call->principal(), call->request().body, context.store);
       !may) {
     call->Fail(may.error());
     return;
