@@ -146,6 +146,9 @@ Status Serve(const Flags& flags, const sigset_t& signals) {
                                  {"name", options->config.TcpAddress()},
                                  {"node", options->node.address.ToString()},
                                  {"tls", options->config.uses_tls}});
+  for (const std::string& leak : options->config.FindLeaks()) {
+    log::Warn("The data node's configuration is unsafe", {{"warning", leak}});
+  }
   (*loop)->Post([&] { gateway.Start(); });
   // By then the gateway listens if the node does, so the service manager may send callers to it.
   (*loop)->RunAt(clock.Now() + std::chrono::milliseconds(200),

@@ -80,6 +80,21 @@ std::string NodeConfig::TcpAddress() const {
          std::to_string(bound.port);
 }
 
+std::vector<std::string> NodeConfig::FindLeaks() const {
+  std::vector<std::string> leaks;
+  if (http_auth && !prom_read_auth) {
+    leaks.emplace_back(
+        "every user can read every database through /api/v1/prom/read; set [http] "
+        "prom-read-auth-enabled = true on the data node");
+  }
+  if (http_auth && !(pprof && pprof_auth)) {
+    leaks.emplace_back(
+        "/debug/vars needs no password, and shows those of subscriptions; set [http] pprof-enabled "
+        "and pprof-auth-enabled to true on the data node, after debug-user on the meta servers");
+  }
+  return leaks;
+}
+
 Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
                                   const std::function<std::string(const char*)>& variable) {
   const auto file = ParseNodeToml(toml_text);
@@ -97,6 +112,10 @@ Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
   reader.Read("coordinator", "https-insecure-tls", &config.insecure_tls);
   reader.Read("coordinator", "https-certificate", &config.certificate);
   reader.Read("coordinator", "https-private-key", &config.private_key);
+  reader.Read("http", "auth-enabled", &config.http_auth);
+  reader.Read("http", "prom-read-auth-enabled", &config.prom_read_auth);
+  reader.Read("http", "pprof-enabled", &config.pprof);
+  reader.Read("http", "pprof-auth-enabled", &config.pprof_auth);
   reader.Read("tls", "min-version", &config.tls_policy.min_version);
   reader.Read("tls", "max-version", &config.tls_policy.max_version);
   reader.Read("tls", "ciphers", &config.tls_policy.ciphers);

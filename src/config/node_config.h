@@ -9,6 +9,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/error.h"
 #include "tls/settings.h"
@@ -32,8 +33,16 @@ struct NodeConfig {
   std::string private_key{};
   tls::Policy tls_policy{};
 
+  // Of the HTTP port.
+  bool http_auth = false;
+  bool prom_read_auth = false;
+  bool pprof = true;
+  bool pprof_auth = false;
+
   /// The node's TCP address in the metadata.
   [[nodiscard]] std::string TcpAddress() const;
+  /// One sentence for each setting by which a caller gets more than it was granted.
+  [[nodiscard]] std::vector<std::string> FindLeaks() const;
 };
 
 /// Reads `toml_text` as a data node does, and ignores all other keys. The variables INFLUXDB_*

@@ -28,6 +28,18 @@ TEST(NodeConfig, OtherSettingsNeitherFailNorHideAKey) {
   }
 }
 
+TEST(NodeConfig, NamesEachSettingThatLeaksDespiteAuthentication) {
+  EXPECT_TRUE(ReadNodeText("").value().FindLeaks().empty());
+  const std::string text = "[http]\nauth-enabled = true\n";
+  const std::vector<std::string> leaks = ReadNodeText(text).value().FindLeaks();
+  ASSERT_EQ(leaks.size(), 2U);
+  EXPECT_NE(leaks[0].find("prom-read-auth-enabled"), std::string::npos);
+  const std::string closed = text + "prom-read-auth-enabled = true\npprof-auth-enabled = true\n";
+  EXPECT_TRUE(ReadNodeText(closed).value().FindLeaks().empty());
+  EXPECT_EQ(ReadNodeText(closed, {{"INFLUXDB_HTTP_PPROF_ENABLED", "false"}}).value().FindLeaks(),
+            std::vector{leaks[1]});
+}
+
 TEST(NodeConfig, StringsHaveTheNodesValue) {
   for (const auto& [text, value] : std::map<std::string, std::string>{
            {R"("a\t\"\\#\u0041\u00e9\u20ac\U0001F600")", "a\t\"\\#Aé€\U0001F600"},
