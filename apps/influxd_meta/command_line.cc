@@ -137,6 +137,7 @@ Result<ServerFlags> ParseServerFlags(const std::vector<std::string>& arguments) 
   if (flags.command == ServerCommand::kRun) {
     parser.String("cpuprofile", &flags.profile).String("memprofile", &flags.profile);
   }
+  if (flags.command == ServerCommand::kConfig) parser.Bool("show-secrets", &flags.shows_secrets);
   if (flags.command == ServerCommand::kRecover) parser.Bool("y", &flags.is_confirmed);
   bool uses_tls = false;
   if (flags.command == ServerCommand::kImport) {

@@ -43,6 +43,7 @@ struct ServerFlags {
   ImportFlags import_flags;
   std::string profile;  ///< Where the original writes Go's profiles; for its service units.
   bool single_server = false;
+  bool shows_secrets = false;
   bool is_confirmed = false;  ///< -y of recover: asks nobody.
   bool wants_usage = false;   ///< -h behind a command.
 };

@@ -238,7 +238,8 @@ int PrintConfig(const apps::ServerFlags& flags) {
   if (!loaded) return Complain("config: " + loaded.error().message);
   if (!loaded->path.empty())
     std::fprintf(stderr, "Merging with configuration at: %s\n", loaded->path.c_str());
-  std::printf("%s\n", server::PrintToml(loaded->config).c_str());
+  const auto secrets = flags.shows_secrets ? server::Secrets::kShown : server::Secrets::kHidden;
+  std::printf("%s\n", server::PrintToml(loaded->config, secrets).c_str());
   return 0;
 }
 

@@ -56,7 +56,7 @@ struct MetaConfig {
   Duration idle_poll_time = std::chrono::microseconds(500);  ///< Accepted; has no effect.
   std::string raft_shared_secret;
   bool allow_insecure = false;
-  std::string new_user_rights = "admin";  ///< "admin" or "none".
+  std::string new_user_rights = "none";  ///< "admin" or "none".
   std::vector<std::string> previous_shared_secrets;
   std::vector<std::string> allowed_hosts;
   bool tie_breaker = false;
@@ -138,7 +138,7 @@ struct ConfigKey {
   std::string_view section;  ///< Empty at the top level.
   std::string_view name;
   std::function<Target(Config&)> target;
-  /// Holds a credential: never logged; printed by `config` only.
+  /// Holds a credential: never logged; printed by `config -show-secrets` only.
   bool is_secret = false;
 };
 
@@ -181,8 +181,11 @@ using Environment = std::function<std::optional<std::string>(const std::string& 
 /// kPrecondition with the first of these unless allow-insecure says that all of them are wanted.
 [[nodiscard]] Status CheckExposure(const Config& config);
 
-/// The effective configuration as TOML, secrets included: what `influxd-meta config` prints.
-[[nodiscard]] std::string PrintToml(const Config& config);
+enum class Secrets : bool { kHidden, kShown };
+/// Stands for a hidden secret. It is no valid TOML, so that it can never become a server's secret.
+inline constexpr std::string_view kHiddenSecret = "@HIDDEN@";
+/// The effective configuration as TOML: what `influxd-meta config` prints.
+[[nodiscard]] std::string PrintToml(const Config& config, Secrets secrets = Secrets::kHidden);
 
 /// host:port that others can use: an empty host, 0.0.0.0 or :: is replaced by `hostname` (or
 /// localhost).

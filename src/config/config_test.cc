@@ -132,9 +132,29 @@ TEST(Config, PrintedConfigurationIsReadBackUnchanged) {
   config.meta.lease_duration = std::chrono::milliseconds(1500);
   Config again;
   Warnings warnings;
-  ASSERT_TRUE(ApplyToml(PrintToml(config), &again, &warnings));
+  ASSERT_TRUE(ApplyToml(PrintToml(config, Secrets::kShown), &again, &warnings));
   EXPECT_TRUE(warnings.empty());
-  EXPECT_EQ(PrintToml(again), PrintToml(config));
+  EXPECT_EQ(PrintToml(again, Secrets::kShown), PrintToml(config, Secrets::kShown));
+}
+
+TEST(Config, PrintsAWordThatItRefusesInPlaceOfEachSecret) {
+  Warnings warnings;
+  Config unset;
+  EXPECT_TRUE(ApplyToml(PrintToml(unset), &unset, &warnings));
+  for (const ConfigKey& key : ConfigKeys()) {
+    if (key.name.find("secret") == std::string::npos && !key.name.ends_with("password")) continue;
+    Config config;
+    const auto only = [&](const std::string& name) {
+      return name == EnvironmentName(key) ? std::optional<std::string>("canary") : std::nullopt;
+    };
+    ASSERT_TRUE(ApplyEnvironment(only, &config, &warnings));
+    EXPECT_NE(PrintToml(config, Secrets::kShown).find("canary"), std::string::npos) << key.name;
+    EXPECT_EQ(PrintToml(config).find("canary"), std::string::npos) << key.name;
+    const Status read = ApplyToml(PrintToml(config), &config, &warnings);
+    ASSERT_FALSE(read) << key.name;
+    EXPECT_NE(read.error().message.find("between @ signs"), std::string::npos)
+        << read.error().message;
+  }
 }
 
 TEST(Config, AMistakeInAnAccessKeyIsAnErrorAndNoFallback) {

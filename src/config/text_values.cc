@@ -163,7 +163,7 @@ Status ApplyEnvironment(const Environment& environment, Config* config, Warnings
   return {};
 }
 
-std::string PrintToml(const Config& config) {
+std::string PrintToml(const Config& config, Secrets secrets) {
   Config copy = config;
   std::string out;
   std::string_view section;
@@ -174,8 +174,11 @@ std::string PrintToml(const Config& config) {
       out += "\n[" + std::string(section) + "]\n";
     }
     if (key.name == "ciphers" && copy.tls.ciphers.empty()) continue;
-    out += (section.empty() ? "" : "  ") + std::string(key.name) + " = " +
-           std::visit(TomlPrinter{}, target) + "\n";
+    std::string value = std::visit(TomlPrinter{}, target);
+    if (key.is_secret && secrets == Secrets::kHidden && value != "\"\"" && value != "[]") {
+      value = std::string(kHiddenSecret) + "  # Replace this word, or print with -show-secrets.";
+    }
+    out += (section.empty() ? "" : "  ") + std::string(key.name) + " = " + value + "\n";
   }
   return out;
 }

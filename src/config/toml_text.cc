@@ -52,9 +52,14 @@ Result<toml::table> ParseToml(std::string_view bytes) {
     const std::string what(e.description());
     const bool quotes_value = what.find("representable") != std::string::npos ||
                               what.find("interpret") != std::string::npos;
+    const std::string line = "line " + std::to_string(e.source().begin.line) + ": ";
+    if (what.find("value: could not determine value type") != std::string::npos) {
+      return Fail(ErrorCode::kInvalid, line +
+                                           "invalid value; put strings in quotes, and replace a "
+                                           "word between @ signs with the real value");
+    }
     return Fail(ErrorCode::kInvalid,
-                "line " + std::to_string(e.source().begin.line) + ": " +
-                    (quotes_value ? "invalid value; put strings in quotes" : what));
+                line + (quotes_value ? "invalid value; put strings in quotes" : what));
   }
 }
 

@@ -18,10 +18,10 @@ void RunOne(std::string_view input) {
     (void)server::Validate(config);
     (void)server::FindExposures(config);
     // What `config` prints is a configuration that says the same.
-    const std::string printed = server::PrintToml(config);
+    const std::string printed = server::PrintToml(config, server::Secrets::kShown);
     server::Config again;
     CHECK(server::ApplyToml(printed, &again, &warnings).has_value(), "printed, and not readable");
-    CHECK(server::PrintToml(again) == printed);
+    CHECK(server::PrintToml(again, server::Secrets::kShown) == printed);
   }
   (void)server::ReadNodeConfig(input, [](const char*) { return std::string(); });
   server::Config other;

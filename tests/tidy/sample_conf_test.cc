@@ -44,7 +44,8 @@ TEST(SampleConf, IsAcceptedAsItStands) { EXPECT_TRUE(Validate(Parsed(ReadSample(
 TEST(SampleConf, ShowsTheDefaults) {
   Config expected;
   expected.meta.dir = "/var/lib/influxdb/meta";  // The one key without a default.
-  EXPECT_EQ(PrintToml(Parsed(WithEveryKey(ReadSample()))), PrintToml(expected));
+  EXPECT_EQ(PrintToml(Parsed(WithEveryKey(ReadSample())), Secrets::kShown),
+            PrintToml(expected, Secrets::kShown));
 }
 
 TEST(SampleConf, NamesEveryKeyInItsSection) {
