@@ -63,6 +63,19 @@ paths:
         "409": *forwarded
         "502": {<<: *forwarded, description: The meta server or the leader did not respond.}
         "503": *forwarded
+  /ui/sign-out:
+    post:
+      operationId: consoleSignOut
+      summary: Ends the console's tokens of one sign-in.
+      description: >-
+        A token names its sign-in. With Basic credentials, the header `Almanac-Console-Login` does: it holds a random number
+        that the page sends with each request.
+      x-right: authenticated
+      responses:
+        "200": {description: The tokens have ended., content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Error"}
+        "403": {$ref: "#/components/responses/Error"}
   /show:
     get:
       operationId: show

@@ -35,9 +35,13 @@ std::string JsonList(const std::vector<std::string>& texts) {
 
 int StatusOf(ClientErrorCode code) { return code == ClientErrorCode::kUnauthorized ? 401 : 503; }
 
+bool IsConsoleCall(std::string_view path) {
+  return path == kConsoleApiPath || path == kConsoleSignOutPath;
+}
+
 const AdminRoute* Find(std::string_view method, std::string_view path) {
   // One route serves all of the console's files.
-  if (path == "/ui" || (path.starts_with(kConsolePath) && path != kConsoleApiPath)) {
+  if (path == "/ui" || (path.starts_with(kConsolePath) && !IsConsoleCall(path))) {
     path = kConsolePath;
   }
   for (const AdminRoute& route : AdminRoutes()) {
@@ -50,8 +54,13 @@ const AdminRoute* Find(std::string_view method, std::string_view path) {
 
 const std::vector<AdminRoute>& AdminRoutes() {
   static const std::vector<AdminRoute> routes = {
-      {"GET", "/ping", true},  {"GET", kConsolePath, true},    {"GET", kConsoleApiPath, false},
-      {"GET", "/show", false}, {"GET", "/remove-meta", false}, {"POST", "/remove-meta", false},
+      {"GET", "/ping", true},
+      {"GET", kConsolePath, true},
+      {"GET", kConsoleApiPath, false},
+      {"GET", "/show", false},
+      {"GET", "/remove-meta", false},
+      {"POST", "/remove-meta", false},
+      {"POST", kConsoleSignOutPath, false},
   };
   return routes;
 }
@@ -79,7 +88,7 @@ struct AdminService::Parts {
 
   void Handle(const ExchangePtr& exchange);
   void Route(const ExchangePtr& exchange, const std::string& origin);
-  void ServeConsoleView(const ExchangePtr& exchange);
+  void ServeConsoleCall(const ExchangePtr& exchange);
   void Ping(const ExchangePtr& exchange) const;
   void RemoveMeta(const ExchangePtr& exchange, const std::string& origin);
   void Show(const ExchangePtr& exchange);
@@ -107,7 +116,7 @@ void AdminService::Parts::Fail(const ExchangePtr& exchange, int status,
                                std::string_view message) const {
   http::Response response = http::ErrorResponse(status, message);
   // The console has its own sign-in form. This header would open the browser's dialog instead.
-  if (exchange->request().path == kConsoleApiPath) response.headers.Remove("WWW-Authenticate");
+  if (IsConsoleCall(exchange->request().path)) response.headers.Remove("WWW-Authenticate");
   response.headers.Set("X-Influxdb-Version", options.version);
   exchange->Respond(std::move(response));
 }
@@ -146,7 +155,7 @@ void AdminService::Parts::Handle(const ExchangePtr& exchange) {
     return;
   }
   if (route->path == kConsolePath) return exchange->Respond(ConsoleFileResponse(request.path));
-  if (route->path == kConsoleApiPath) return ServeConsoleView(exchange);
+  if (IsConsoleCall(route->path)) return ServeConsoleCall(exchange);
   if (route->is_for_everybody) {
     Ping(exchange);
     return;
@@ -160,12 +169,16 @@ void AdminService::Parts::Handle(const ExchangePtr& exchange) {
   });
 }
 
-void AdminService::Parts::ServeConsoleView(const ExchangePtr& exchange) {
+void AdminService::Parts::ServeConsoleCall(const ExchangePtr& exchange) {
   const auto asked =
       std::make_shared<ConsoleRequest>(ResolveLogin(exchange->request(), logins, clock.Now()));
   options.admit(asked->request, [this, exchange, asked](const Result<std::string>& admitted) {
     if (!admitted) {
       return Fail(exchange, options.status_of(admitted.error()), admitted.error().message);
+    }
+    if (asked->request.path == kConsoleSignOutPath) {
+      logins.SignOut(asked->login_id, clock.Now());
+      return Reply(exchange, 200, "{}");
     }
     const std::string scheme = options.metadata.tls.enabled ? "https://" : "http://";
     ConsoleGateway{*client, clock, scheme + options.metadata.servers.at(0)}.Forward(exchange,

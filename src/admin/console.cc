@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "base/numbers.h"
 #include "http/error_body.h"
 #include "http/form.h"
 
@@ -23,6 +24,7 @@ constexpr std::size_t kViewBytesMax = 32 * limits::kKiB * limits::kKiB;
 
 constexpr std::string_view kLoginScheme = "Console ";
 constexpr std::string_view kLoginHeader = "Almanac-Console-Token";
+constexpr std::string_view kLoginIdHeader = "Almanac-Console-Login";
 
 /// Each is the GET route of that name. None changes anything or returns a secret.
 constexpr auto kViews = std::to_array<std::string_view>(
@@ -78,11 +80,13 @@ ConsoleRequest ResolveLogin(const http::Request& request, LoginTokens& tokens, I
   ConsoleRequest resolved{request, ""};
   const std::string_view sent = request.headers.Get("Authorization").value_or("");
   if (sent.starts_with("Basic ")) {
-    resolved.next_token = tokens.Seal({std::string(sent), now}, now);
+    resolved.login_id = ParseUnsigned(request.headers.Get(kLoginIdHeader).value_or("")).value_or(0);
+    resolved.next_token = tokens.Seal({std::string(sent), now, resolved.login_id}, now);
   } else if (sent.starts_with(kLoginScheme)) {
     resolved.request.headers.Remove("Authorization");
     if (const auto login = tokens.Open(sent.substr(kLoginScheme.size()), now)) {
       resolved.request.headers.Set("Authorization", login->authorization);
+      resolved.login_id = login->id;
       resolved.next_token = tokens.Seal(*login, now);
     }
   }

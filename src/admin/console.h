@@ -7,6 +7,7 @@
 // caller may see.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
@@ -21,6 +22,7 @@ namespace almanac::admin {
 
 inline constexpr std::string_view kConsolePath = "/ui/";
 inline constexpr std::string_view kConsoleApiPath = "/ui/api";
+inline constexpr std::string_view kConsoleSignOutPath = "/ui/sign-out";
 
 struct ConsoleFile {
   std::string_view name;
@@ -37,6 +39,7 @@ struct ConsoleFile {
 struct ConsoleRequest {
   http::Request request;
   std::string next_token;  ///< For the response. Empty if the caller sent no password or token.
+  std::uint64_t login_id = 0;
 };
 
 /// A token that does not open counts as no credentials.

@@ -25,6 +25,7 @@ struct LoginHead {
   Duration::rep since;
   Duration::rep expires;
   std::uint64_t authorization_bytes;
+  std::uint64_t id;
 };
 
 enum class Direction { kDecrypt, kEncrypt };
@@ -56,7 +57,7 @@ std::string LoginTokens::Seal(const Login& login, Instant now) {
   const Instant expires =
       std::min<Instant>(now + kLoginTokenLifetime, login.since + kLoginLifetime);
   const LoginHead head{login.since.time_since_epoch().count(), expires.time_since_epoch().count(),
-                       login.authorization.size()};
+                       login.authorization.size(), login.id};
   const std::size_t padded = (login.authorization.size() / kPaddingBytes + 1) * kPaddingBytes;
   std::string token(kNonceBytes + sizeof head + padded + kTagBytes, '\0');
   const std::uint64_t nonce = sealed_++;
@@ -73,8 +74,21 @@ std::optional<Login> LoginTokens::Open(std::string_view token, Instant now) cons
   if (!Crypt(key_, Direction::kDecrypt, *bytes)) return std::nullopt;
   std::memcpy(&head, bytes->data() + kNonceBytes, sizeof head);
   if (now >= Instant(Duration(head.expires))) return std::nullopt;
-  return Login{bytes->substr(kNonceBytes + sizeof head, head.authorization_bytes),
-               Instant(Duration(head.since))};
+  const Instant since{Duration(head.since)};
+  const std::lock_guard lock(mutex_);
+  const auto ended = signed_out_.find(head.id);
+  if (since <= (ended == signed_out_.end() ? all_signed_out_ : ended->second)) return std::nullopt;
+  return Login{bytes->substr(kNonceBytes + sizeof head, head.authorization_bytes), since, head.id};
+}
+
+void LoginTokens::SignOut(std::uint64_t id, Instant now) {
+  const std::lock_guard lock(mutex_);
+  std::erase_if(signed_out_,
+                [&](const auto& each) { return each.second + kLoginTokenLifetime < now; });
+  signed_out_[id] = now;
+  if (signed_out_.size() <= kSignOutsMax) return;
+  signed_out_.clear();
+  all_signed_out_ = now;
 }
 
 }  // namespace almanac::admin

@@ -12,6 +12,8 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,11 +27,16 @@ inline constexpr std::chrono::minutes kLoginTokenLifetime{30};
 /// Renewals end this long after the tab last sent the password.
 inline constexpr std::chrono::hours kLoginLifetime{12};
 
+/// Beyond this many sign-outs within a token's lifetime, all earlier tokens end.
+inline constexpr std::size_t kSignOutsMax = 4096;
+
 using LoginKey = std::array<std::byte, 32>;
 
 struct Login {
   std::string authorization;
   Instant since;  ///< When the caller last sent `authorization` itself.
+  /// Chosen by the page when the user signs in, and shared by the copies of its tab.
+  std::uint64_t id = 0;
 };
 
 /// Thread-safe.
@@ -40,12 +47,18 @@ class LoginTokens {
 
   /// URL-safe text. Empty if the cipher fails.
   [[nodiscard]] std::string Seal(const Login& login, Instant now);
-  /// Nothing for a token that has expired, or that this object did not seal.
+  /// Nothing for a token that has expired or was signed out, or that this object did not seal.
   [[nodiscard]] std::optional<Login> Open(std::string_view token, Instant now) const;
+  /// Ends all tokens that the sign-in `id` has so far.
+  void SignOut(std::uint64_t id, Instant now);
 
  private:
   const LoginKey key_;
   std::atomic<std::uint64_t> sealed_{0};  ///< The nonce, which must never repeat under one key.
+
+  mutable std::mutex mutex_;  ///< Guards what follows.
+  std::map<std::uint64_t, Instant> signed_out_;
+  Instant all_signed_out_ = Instant::min();
 };
 
 }  // namespace almanac::admin

@@ -47,5 +47,27 @@ TEST(LoginTokens, ExpiresUnlessRenewedAndRenewalsEnd) {
   EXPECT_TRUE(now == kSignedIn + kLoginLifetime);
 }
 
+TEST(LoginTokens, ASignOutEndsTheTokensOfItsSignInAlone) {
+  LoginTokens tokens(LoginKey{});
+  const Instant later = kSignedIn + std::chrono::minutes(1);
+  const std::string first = tokens.Seal({kAnn, kSignedIn, 1}, kSignedIn);
+  const std::string second = tokens.Seal({kAnn, later, 1}, later);
+  const std::string elsewhere = tokens.Seal({kAnn, kSignedIn, 2}, kSignedIn);
+  tokens.SignOut(1, later);
+  tokens.SignOut(3, later + kLoginTokenLifetime / 2);
+  EXPECT_FALSE(tokens.Open(first, later).has_value());
+  EXPECT_FALSE(tokens.Open(second, later + kLoginTokenLifetime / 2).has_value());
+  EXPECT_TRUE(tokens.Open(elsewhere, later).has_value());
+}
+
+TEST(LoginTokens, ManySignOutsReviveNoToken) {
+  LoginTokens tokens(LoginKey{});
+  const std::string token = tokens.Seal({kAnn, kSignedIn, 0}, kSignedIn);
+  for (std::uint64_t id = 0; id <= kSignOutsMax + 1; ++id) tokens.SignOut(id, kSignedIn);
+  EXPECT_FALSE(tokens.Open(token, kSignedIn).has_value());
+  const Instant later = kSignedIn + std::chrono::seconds(1);
+  EXPECT_TRUE(tokens.Open(tokens.Seal({kAnn, later, 0}, later), later).has_value());
+}
+
 }  // namespace
 }  // namespace almanac::admin

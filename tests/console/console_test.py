@@ -364,10 +364,22 @@ class Console(unittest.TestCase):
         page.wait_text("form", "Your sign-in has ended")
         self.sign_in("ann", "another")
         page.wait_text(META, "leader")
+        copied = page.script("return JSON.stringify(sessionStorage)")
+        headers = {"Authorization": "Console " + json.loads(json.loads(copied)["almanac-login"])["token"]}
+        elsewhere = pc.request(server.admin, "GET", "/ui/api?view=user", headers={
+            "Authorization": "Basic " + base64.b64encode(b"ann:another").decode(), "Almanac-Console-Login": "7"})[1]
         page.click("header button", "Sign out")
+        pc.wait_for("the token ends",
+                    lambda: pc.request(server.admin, "GET", "/ui/api?view=user", headers=headers)[0] == 401)
         self.reload()
         page.wait_text("form", "Sign in")
         self.assertEqual(page.script("return sessionStorage.length"), 0)
+        page.script(f"Object.assign(sessionStorage, {copied})")
+        self.reload()
+        page.wait_text("form", "Your sign-in has ended")
+        token, = (value for name, value in elsewhere.items() if name.lower() == "almanac-console-token")
+        self.assertEqual(pc.request(server.admin, "GET", "/ui/api?view=user",
+                                    headers={"Authorization": "Console " + token})[0], 200)
 
     def test_100000_groups_are_aggregated(self):
         with with_consoles(1) as cluster:

@@ -4,7 +4,7 @@
 // The frame of the console: navigation, sign-in, and the banners that qualify everything below them.
 import { forgetHiddenCauses, sentence } from './advice.js';
 import { access, databases, events } from './catalog.js';
-import { currentLogin, dropUnused, signIn, start, use } from './data.js';
+import { currentLogin, dropUnused, signIn, signOut, start, use } from './data.js';
 import { h, patch } from './dom.js';
 import { jobs } from './jobs.js';
 import { overview } from './overview.js';
@@ -25,9 +25,12 @@ const PAGES = [
 ];
 const STALE_MS = 6000;
 
-/** @type {(account: string, password: string) => void} */
-const switchUser = (account, password) => {
-  signIn(account, password);
+let hasSignOutFailed = false;
+
+const leave = async () => {
+  const ended = signOut();
+  render();
+  hasSignOutFailed = !await ended;
   render();
 };
 
@@ -35,7 +38,9 @@ const switchUser = (account, password) => {
 const signInForm = (health) => h('form.gate', {
   onsubmit: (event) => {
     event.preventDefault();
-    switchUser(event.target.elements.user.value, event.target.elements.password.value);
+    signIn(event.target.elements.user.value, event.target.elements.password.value);
+    hasSignOutFailed = false;
+    render();
   },
 }, h('h2', {}, 'Sign in'),
 h('label', {}, 'User', h('input', { name: 'user', autocomplete: 'username', required: true, autofocus: true })),
@@ -96,10 +101,11 @@ const frame = () => {
         h('a.verdict', { 'href': linkTo('overview'), 'aria-label': `Status: ${verdict}`, 'hidden': !verdict }, verdict && state(verdict)),
         h('span.muted.server', {}, status && [name(status.httpAddr), isStale ? '' : ' · live']),
         user && health.status !== 401 &&
-          h('span', {}, name(user), ' ', h('button', { onclick: () => switchUser('', '') }, 'Sign out'))),
+          h('span', {}, name(user), ' ', h('button', { onclick: leave }, 'Sign out'))),
       h('nav.tabs', { 'aria-label': 'Sections', 'hidden': !isOpen },
         PAGES.map(({ id, title }) => h('a', { 'href': linkTo(id), 'aria-current': id === page.id && 'page' }, title)))),
-    h('div.banners', { role: 'status' }, isOpen && banners(health, isStale)),
+    h('div.banners', { role: 'status' }, isOpen && banners(health, isStale),
+      hasSignOutFailed && h('p.banner.bad', {}, 'The server did not confirm the sign-out. Close all copies of this tab.')),
     h('main', {}, refused || (isOpen ? page.render() : h('p.none', {}, 'Loading…'))));
 };
 

@@ -21,7 +21,7 @@
  * @property {(data: any, page: any) => any} [merge] Combines the data so far with a response.
  */
 /** @typedef {Source<any> & {view: string, query: Query, polling: Polling, due: number, used: boolean}} Entry */
-/** @typedef {{user: string, authorization: string, isRestored: boolean}} Login */
+/** @typedef {{user: string, authorization: string, isRestored: boolean, id?: string}} Login */
 
 const LOGIN_KEY = 'almanac-login';
 const POLL_MS = 2000;
@@ -57,6 +57,10 @@ const savedLogin = () => {
 let login = savedLogin();
 export const currentLogin = () => ({ user: login.user, isRestored: login.isRestored });
 
+/** @type {(sender: Login) => Record<string, string>} */
+const headersOf = ({ authorization, id = '' }) =>
+  (authorization ? { 'Authorization': authorization, 'Almanac-Console-Login': id } : {});
+
 /** @type {(response: Response) => void} */
 const renewLogin = (response) => {
   const token = response.headers.get('Almanac-Console-Token');
@@ -83,7 +87,7 @@ const poll = async (entry) => {
   try {
     const query = encode({ view: entry.view, ...entry.query, ...(resume ? resume(entry.data) : {}) });
     const response = await fetch(`api?${query}`, {
-      headers: sender.authorization ? { Authorization: sender.authorization } : {},
+      headers: headersOf(sender),
       signal: abort.signal,
     });
     if (sender === login) renewLogin(response);
@@ -129,12 +133,26 @@ export const dropUnused = () => {
   entries.forEach((entry) => { entry.used = false; });
 };
 
-/** @type {(user: string, password: string) => void} An empty user signs out. */
-export const signIn = (user, password) => {
-  const bytes = new TextEncoder().encode(`${user}:${password}`);
-  login = { user, authorization: user ? `Basic ${btoa(String.fromCharCode(...bytes))}` : '', isRestored: false };
+/** @type {(next: Login) => void} */
+const replaceLogin = (next) => {
+  login = next;
   saveLogin();
   entries = new Map();
+};
+
+/** @type {(user: string, password: string) => void} */
+export const signIn = (user, password) => {
+  const bytes = new TextEncoder().encode(`${user}:${password}`);
+  const [id] = crypto.getRandomValues(new BigUint64Array(1));
+  replaceLogin({ user, authorization: `Basic ${btoa(String.fromCharCode(...bytes))}`, isRestored: false, id: String(id) });
+};
+
+/** @type {() => Promise<boolean>} Resolves to whether the server has ended the tokens that copies of this tab hold. */
+export const signOut = () => {
+  const ended = fetch('sign-out', { method: 'POST', headers: headersOf(login), keepalive: true, signal: AbortSignal.timeout(TIMEOUT_MS) });
+  replaceLogin({ user: '', authorization: '', isRestored: false });
+  // After a 401, the tokens stand for credentials that no longer work.
+  return ended.then((response) => response.ok || response.status === 401, () => false);
 };
 
 /** @type {(onChange: () => void) => void} */
