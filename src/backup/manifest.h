@@ -137,6 +137,12 @@ struct Manifest {
 inline constexpr std::string_view kLostShardDoubt = "the cluster has recorded its files as lost";
 [[nodiscard]] bool WasLost(const Manifest& manifest, ShardId shard);
 
+/// Whether the backup could not check something, so that shards without a doubt may lack points.
+[[nodiscard]] inline bool IsUnchecked(const Manifest& manifest) {
+  return manifest.may_miss_loss || !manifest.unseen_queues.empty() ||
+         !manifest.unconfirmed_nodes.empty();
+}
+
 // The next texts follow the name of the backup in a message.
 
 /// What Manifest::may_miss_loss means.

@@ -16,7 +16,7 @@ bool Retention::Keeps(const Manifest& manifest) {
     named_by_newest_ = manifest.earlier_points;
   }
   const bool is_first_complete =
-      manifest.doubts.empty() && !manifest.may_miss_loss && complete_.empty();
+      manifest.doubts.empty() && !IsUnchecked(manifest) && complete_.empty();
   if (is_first_complete) complete_ = manifest.name;
   const bool is_wanted = seen_++ < std::max<std::size_t>(count_, 1) || is_first_complete;
   bool is_kept = is_wanted;

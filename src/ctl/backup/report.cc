@@ -31,8 +31,7 @@ void AppendElement(const JsonObject& element, std::string* list) {
 /// The backup is whole without its event, so a failure is only a warning.
 void RecordEvent(Invocation& invocation, const std::string& server, const BackupSummary& summary) {
   const backup::Manifest& manifest = summary.manifest;
-  // If the backup may have missed a loss, any shard may lack points, so it is not complete.
-  const std::uint64_t doubts = manifest.may_miss_loss ? summary.shards : manifest.doubts.size();
+  const std::uint64_t doubts = IsUnchecked(manifest) ? summary.shards : manifest.doubts.size();
   const Answer recorded = invocation.Post(server, "/backups",
                                           {{"name", manifest.name},
                                            {"shards", std::to_string(summary.shards)},
@@ -171,11 +170,19 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
 }
 
 CommandResult VerdictOf(const backup::Manifest& manifest) {
-  if (manifest.doubts.empty()) return {};
-  CommandError error{false,
-                     manifest.name + " was written, but may lack points of " +
-                         FormatCount(manifest.doubts.size(), "shard"),
-                     "fix the causes of the listed doubts, and repeat the command"};
+  if (manifest.doubts.empty() && !IsUnchecked(manifest)) return {};
+  CommandError error{false, manifest.name + " was written, but ", ""};
+  if (!manifest.doubts.empty()) {
+    error.message += "may lack points of " + FormatCount(manifest.doubts.size(), "shard");
+    error.next = "fix the causes of the listed doubts, and repeat the command";
+  } else {
+    error.message += DescribeCaveats(manifest).front();
+    error.next =
+        manifest.may_miss_loss
+            ? "repeat the command when the meta servers have a leader"
+            : "repeat the command when this machine reaches the HTTP port of each data node; if "
+              "that port needs a password, name an admin with -data-user and -data-pwd-file";
+  }
   error.exit_status = kExitWithDoubts;
   return tl::unexpected(std::move(error));
 }

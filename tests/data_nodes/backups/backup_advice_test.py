@@ -333,8 +333,8 @@ class Listing(unittest.TestCase):
             # Only the statistics can confirm that a copy has no files.
             node.query("DROP MEASUREMENT m", DATABASE)
             pc.wait_for("the file is gone", lambda: not disk_kit.files_of(node, DATABASE, 1, ".tsm"))
-            warned = backup_kit.back_up(cluster)
-            self.assertEqual(warned.warnings.count("may lack"), 2)
+            warned = backup_kit.back_up(cluster, status=backup_kit.WITH_DOUBTS)
+            self.assertEqual(warned.warnings.count("the backup may lack"), 2)
 
             listing = cluster.must("restore", "-list", warned.directory)
             self.assertEqual([line.split()[-2] for line in listing.splitlines()[1:3]], ["0", "0+"])

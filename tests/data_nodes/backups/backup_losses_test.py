@@ -38,7 +38,7 @@ class UnaskedLeader(job_kit.JobCase):
         disk_kit.restart(self.node, lambda: self.node.lose_shards(DATABASE))
         pc.wait_for("a write", lambda: not self.node.write(DATABASE, lines(range(2000, 2100))))
         with backup_kit.failing_proxy(self.cluster, "/shard-health", 500) as bind:
-            backup = backup_kit.back_up(self.cluster, bind=bind)
+            backup = backup_kit.back_up(self.cluster, bind=bind, status=backup_kit.WITH_DOUBTS)
         name = os.path.basename(backup.answer["path"])
         self.assertEqual((len(backup.values()), backup.doubts, backup.answer["may-miss-loss"]), (100, {}, True))
         self.assertEqual(self.last_complete(), complete_at)

@@ -201,10 +201,11 @@ class Backups(unittest.TestCase):
                 cluster.create_database("db")
                 first.write("db", metrics(days=1), consistency="all")
                 detected = cluster.ctl("backup", os.path.join(cluster.root, "detected"))
-                self.assertEqual(detected.returncode, 0, detected.stderr)
+                self.assertEqual(detected.returncode, WITH_DOUBTS, detected.stderr)
                 self.assertIn("add -data-user and -data-pwd-file", detected.stderr)
+                self.assertIn("name an admin with -data-user", detected.stderr)
                 self.assertNotIn("debug-user", detected.stdout + detected.stderr)
-                self.assertEqual(len(back_up(cluster, "-data-tls").answer["unseen-queues"]), 2)
+                self.assertEqual(len(back_up(cluster, "-data-tls", status=WITH_DOUBTS).answer["unseen-queues"]), 2)
                 password = os.path.join(cluster.root, "password")
                 with open(password, "w", encoding="utf-8") as file:
                     file.write("her password\n")

@@ -89,7 +89,8 @@ def back_up(cluster: scenario.Cluster, *flags: str, name: str = "backups", statu
     if done.returncode not in ((0, WITH_DOUBTS) if status is None else (status,)):
         raise AssertionError(f"backup exited with {done.returncode}: {done.stdout}{done.stderr}")
     answer = json.loads(done.stdout)
-    assert bool(answer["doubts"]) == (done.returncode == WITH_DOUBTS), done.stdout
+    may_lack_points = any(answer[key] for key in ("doubts", "unseen-queues", "unconfirmed", "may-miss-loss"))
+    assert may_lack_points == (done.returncode == WITH_DOUBTS), done.stdout
     assert "did not record" not in done.stderr and "not compared" not in done.stderr, done.stderr
     with open(answer["path"], encoding="utf-8") as file:
         return Backup(answer, json.load(file), directory, done.stderr)

@@ -86,7 +86,7 @@ class Choice(MergeCase):
         node.query("CREATE USER root WITH PASSWORD 'word' WITH ALL PRIVILEGES")
         node.credentials = ("root", "word")
         kit.fill(cluster, "db", copies=1)
-        self.assertEqual(back_up(cluster).answer["unseen-queues"], [node.tcp])
+        self.assertEqual(back_up(cluster, status=3).answer["unseen-queues"], [node.tcp])
 
         folder = Path(cluster.root, "influxd-ctl")
         folder.mkdir()
@@ -98,7 +98,7 @@ class Choice(MergeCase):
             backup = back_up(cluster)
             self.assertEqual(backup.answer["unseen-queues"], [])
             cluster.must("usage", backup.directory)
-            overridden = back_up(cluster, "-data-user", "root", "-data-pwd-file", os.fspath(folder / "wrong"))
+            overridden = back_up(cluster, "-data-user", "root", "-data-pwd-file", os.fspath(folder / "wrong"), status=3)
             self.assertEqual(overridden.answer["unseen-queues"], [node.tcp])
             self.refused(cluster, 1, "both data-user and data-pwd-file", "-profile", "half", "backup", backup.directory)
 
