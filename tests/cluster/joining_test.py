@@ -137,7 +137,7 @@ class ByThemselves(unittest.TestCase):
             nobody = "%s:%d" % (pc.LOOPBACK, pc.free_port())
             late.settings = {"join": [nobody, seed.http]}
             late.start()
-            seed.start()
+            cluster.add_meta(seed.start(), bind=seed.http)
             harness.wait_members(cluster.nodes, 2, 60)
             pc.wait_for("all are listed", lambda: is_whole(cluster.nodes), 20)
 

@@ -29,6 +29,13 @@ class Case(unittest.TestCase):
             self.assertEqual((rollout.ping(node), node.state()["state"]), (503, "new"))
             time.sleep(0.1)
 
+    def assert_stay_new(self, nodes):
+        """For longer than the turns of three founders."""
+        deadline = time.monotonic() + 10
+        while time.monotonic() < deadline:
+            self.assertEqual({node.state()["state"] for node in nodes}, {"new"})
+            time.sleep(0.1)
+
     def trust(self, authority):
         pc.TLS_CONTEXT = authority and ssl.create_default_context(cafile=authority.file)
         self.addCleanup(setattr, pc, "TLS_CONTEXT", None)
@@ -88,9 +95,40 @@ class JoinList(Case):
             for node in cluster.nodes:
                 node.settings = {**rollout.SETTINGS, "join": [n.http for n in cluster.nodes]}
                 rollout.wait_ready(node.start())
-                self.assertEqual(node.state()["state"], "new" if node is cluster.nodes[0] else "member")
+                self.assertEqual(node.state()["state"], "member" if node is cluster.nodes[2] else "new")
             harness.wait_members(cluster.nodes, 3, 30)
             pc.wait_for("all are listed", lambda: is_whole(cluster.nodes), 20)
+
+    def form_by_list(self, cluster):
+        for node in cluster.nodes:
+            node.settings = {**rollout.SETTINGS, "join": [n.http for n in cluster.nodes]}
+        harness.wait_members(cluster.start_all().nodes, 3, 30)
+        pc.wait_for("all are listed", lambda: is_whole(cluster.nodes), 20)
+        for node in cluster.nodes:
+            node.kill()
+
+    def test_an_emptied_majority_waits_for_the_server_that_has_its_files(self):
+        with harness.Cluster() as cluster:
+            self.form_by_list(cluster)
+            emptied = cluster.nodes[:2]
+            for node in emptied:
+                shutil.rmtree(node.dir)
+                node.start()
+            self.assert_stay_new(emptied)
+            self.assertIn("all 3 servers must be up", cluster.ctl("health", bind=emptied[0].http).stdout)
+
+    def test_emptied_servers_found_nothing_under_a_data_node(self):
+        with harness.Cluster() as cluster:
+            self.form_by_list(cluster)
+            for node in cluster.nodes:
+                shutil.rmtree(node.dir)
+            first, _, last = cluster.start_all().nodes
+            polled = pc.request(last.http, "GET", "/?index=7", headers={"User-Agent": "InfluxDB Meta Client"})
+            self.assertEqual(polled[0], 500)
+            self.assert_stay_new(cluster.nodes)
+            self.assertIn("a data node of an existing cluster", cluster.ctl("health", bind=first.http).stdout)
+            cluster.add_meta(first, bind=first.http)
+            harness.wait_members(cluster.nodes, 3, 60)
 
 
 class SingleServerFlag(Case):

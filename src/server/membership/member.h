@@ -150,6 +150,8 @@ class Member {
   void AfterListening(std::function<void()> task);
   /// A member of some cluster dialled this server's Raft port while no replica ran.
   void OnCalled(bool has_proved_secret);
+  /// A data node has asked this empty server for metadata, so it belongs to an existing cluster.
+  void OnPolledByDataNode();
   /// The result of the latest survey of the join list.
   void SetJoinList(JoinList found);
   /// The leader reports that `who` was replaced by a re-admission. The files stay as they are.
@@ -249,6 +251,7 @@ class Member {
   mutable CatchUp catch_up_;  ///< Of the replica that runs.
   Errand question_;           ///< To the leader, how far the group is.
   CallWatch calls_;
+  Instant has_data_nodes_until_{};
   JoinList join_list_;
   std::vector<std::function<void()>> after_listening_;
   bool is_superseded_ = false;

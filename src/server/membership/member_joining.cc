@@ -78,6 +78,12 @@ Status Member::Promise(const EnlistRequest& request) {
                   "this node was removed from a cluster that may still exist");
     }
     if (Status is_new = CheckMayBootstrapLocked(); !is_new) return is_new;
+    if (clock_.Now() < has_data_nodes_until_) {
+      return Fail(ErrorCode::kPrecondition,
+                  "a data node of an existing cluster uses this server, so it does not bootstrap "
+                  "an empty one; restore the metadata (docs/recovery.md#restore-from-a-backup), or "
+                  "run `influxd-ctl add-meta` to start without it");
+    }
     // However long ago: if that one has founded a cluster and died, a second one would be here when
     // it comes back.
     if (!promised_to_.empty() && promised_to_ != caller.raft) {

@@ -78,6 +78,14 @@ void Member::OnCalled(bool has_proved_secret) {
   log::Info("A cluster expects a member at this address; waiting to be admitted");
 }
 
+void Member::OnPolledByDataNode() {
+  // A data node tries its servers in turn, and gives up on one that is off after 30 s.
+  constexpr std::chrono::seconds kNextPollWithin{35};
+  const Instant now = clock_.Now();
+  const std::lock_guard lock(mutex_);
+  has_data_nodes_until_ = now + kNextPollWithin;
+}
+
 Status Member::AnswerRecall(const EnlistRequest& request) {
   const NodeIdentity self = identity();
   if (self.state == NodeState::kJoining && self.group == request.group &&

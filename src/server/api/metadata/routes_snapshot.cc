@@ -114,6 +114,7 @@ bool RefuseDataNodeWithoutMetadata(const CallPtr& call) {
   if (!IsDataNode(call->request())) return false;
   const NodeState state = call->context().member.identity().state;
   if (state != NodeState::kNew && state != NodeState::kJoining) return false;
+  if (state == NodeState::kNew) call->context().member.OnPolledByDataNode();
   call->Fail(500, state == NodeState::kNew
                       ? kInNoCluster
                       : "this server is still joining the cluster; ask another one");

@@ -23,7 +23,7 @@ struct ListedServer {
 };
 
 /// Asks every address of `entry` for its status. A server appears once, however many addresses it
-/// has, since founding needs a majority of servers. Blocks.
+/// has, since each gives one promise to a founder. Blocks.
 [[nodiscard]] std::vector<ListedServer> SurveyJoinEntry(const std::string& entry,
                                                         const ResolveHost& resolve, PeerApi& peers,
                                                         const Clock& clock);

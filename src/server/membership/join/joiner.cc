@@ -142,9 +142,10 @@ Status Joiner::AskPeers() {
 
 JoinList Joiner::Judge(const Listed& listed) const {
   if (listed.has_member) return JoinList::kHasCluster;
-  // Short of a majority, an orchestrator may be waiting for /ping before it starts the next server.
+  // While one is missing, an orchestrator may be waiting for /ping before it starts the next
+  // server.
   const bool can_found =
-      listed.size() > 1 && listed.has_majority() && !member_.options().single_server;
+      listed.size() > 1 && listed.silent.empty() && !member_.options().single_server;
   return listed.may_hide_cluster || can_found ? JoinList::kUndecided : JoinList::kHasNoCluster;
 }
 
@@ -181,12 +182,12 @@ void Joiner::Count(ListedServer server, Listed* listed) const {
 
 Status Joiner::Found(const Listed& listed) {
   const std::size_t all = listed.size();
-  const std::size_t needed = all / 2 + 1;
-  if (!listed.has_majority()) {
+  // A silent server may be the only one that still has the cluster's state.
+  if (!listed.silent.empty()) {
     turn_since_.reset();
     return Fail(ErrorCode::kUnavailable,
-                "no cluster exists yet, and " + std::to_string(needed) + " of the " +
-                    std::to_string(all) + " servers must be up to bootstrap one; no answer from " +
+                "no cluster was found, and all " + std::to_string(all) +
+                    " servers must be up to bootstrap one; no answer from " +
                     DescribeSilent(listed.silent));
   }
   if (Status is_new = member_.CheckMayBootstrap(); !is_new) return is_new;

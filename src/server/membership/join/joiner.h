@@ -60,7 +60,6 @@ class Joiner {
     bool may_hide_cluster = false;  ///< A server is unreachable, or a member without a leader.
 
     [[nodiscard]] std::size_t size() const { return 1 + unjoined.size() + silent.size(); }
-    [[nodiscard]] bool has_majority() const { return 1 + unjoined.size() > size() / 2; }
   };
   /// One that is in a cluster is asked to add this node; only where there is none, one is founded.
   [[nodiscard]] Status AskPeers();
@@ -69,7 +68,7 @@ class Joiner {
   /// Counts a server that is silent or in no cluster, unless it is this one or counted already.
   void Count(ListedServer server, Listed* listed) const;
   [[nodiscard]] JoinList Judge(const Listed& listed) const;
-  /// If it is this node's turn, and a majority is there.
+  /// If it is this node's turn, and every server is there.
   [[nodiscard]] Status Found(const Listed& listed);
   void Report(const Status& done);
   /// Asks whoever leads to list this voter, which changes nothing where it is listed.
