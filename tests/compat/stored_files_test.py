@@ -129,46 +129,6 @@ class StoredFilesTest(ServerCase):
         self.assert_metadata_is_whole(self.node.start(), *ID_COUNTERS)
 
 
-class StoredFilesOfLevel4Test(StoredFilesTest):
-    release = released.LEVEL_4
-
-
-class StoredFilesOfLevel5Test(StoredFilesTest):
-    release = released.LEVEL_5
-
-
-class StoredFilesOfLevel6Test(StoredFilesTest):
-    release = released.LEVEL_6
-
-
-class StoredFilesOfLevel7Test(StoredFilesTest):
-    release = released.LEVEL_7
-
-
-class StoredFilesOfLevel8Test(StoredFilesTest):
-    release = released.LEVEL_8
-
-
-class StoredFilesOfLevel9Test(StoredFilesTest):
-    release = released.LEVEL_9
-
-
-class StoredFilesOfLevel10Test(StoredFilesTest):
-    release = released.LEVEL_10
-
-
-class StoredFilesOfLevel11Test(StoredFilesTest):
-    release = released.LEVEL_11
-
-
-class StoredFilesOfVersion09Test(StoredFilesTest):
-    release = released.VERSION_0_9
-
-
-class StoredFilesOfLevel12Test(StoredFilesTest):
-    release = released.LEVEL_12
-
-
 class JobsAndRolesTest(ServerCase):
     release = released.LEVEL_4
 
@@ -185,44 +145,6 @@ class JobsAndRolesTest(ServerCase):
     def test_backup(self):
         self.import_backup("jobs_backup")
         self.assert_responses("access", "labels")
-
-
-class JobsAndRestoresTest(JobsAndRolesTest):
-    """The history of this fixture includes open restores."""
-
-    release = released.LEVEL_5
-
-
-class JobsAndRestoresOfLevel6Test(JobsAndRolesTest):
-    release = released.LEVEL_6
-
-
-class JobsAndRestoresOfLevel7Test(JobsAndRolesTest):
-    release = released.LEVEL_7
-
-
-class JobsAndRestoresOfLevel8Test(JobsAndRolesTest):
-    release = released.LEVEL_8
-
-
-class JobsAndRestoresOfLevel9Test(JobsAndRolesTest):
-    release = released.LEVEL_9
-
-
-class JobsAndRestoresOfLevel10Test(JobsAndRolesTest):
-    release = released.LEVEL_10
-
-
-class JobsAndRestoresOfLevel11Test(JobsAndRolesTest):
-    release = released.LEVEL_11
-
-
-class JobsAndRestoresOfVersion09Test(JobsAndRolesTest):
-    release = released.VERSION_0_9
-
-
-class JobsAndRestoresOfLevel12Test(JobsAndRolesTest):
-    release = released.LEVEL_12
 
 
 class ShardNotesTest(ServerCase):
@@ -258,34 +180,6 @@ class ShardNotesTest(ServerCase):
         self.assert_notes_are_whole()
         self.restart_at_the_supported_level()
         self.assert_notes_are_whole()
-
-
-class ShardNotesOfLevel7Test(ShardNotesTest):
-    release = released.LEVEL_7
-
-
-class ShardNotesOfLevel8Test(ShardNotesTest):
-    release = released.LEVEL_8
-
-
-class ShardNotesOfLevel9Test(ShardNotesTest):
-    release = released.LEVEL_9
-
-
-class ShardNotesOfLevel10Test(ShardNotesTest):
-    release = released.LEVEL_10
-
-
-class ShardNotesOfLevel11Test(ShardNotesTest):
-    release = released.LEVEL_11
-
-
-class ShardNotesOfVersion09Test(ShardNotesTest):
-    release = released.VERSION_0_9
-
-
-class ShardNotesOfLevel12Test(ShardNotesTest):
-    release = released.LEVEL_12
 
 
 class DisksAndPlacementTest(ServerCase):
@@ -326,30 +220,6 @@ class DisksAndPlacementTest(ServerCase):
         self.assertEqual([entry["name"] for entry in json.loads(usage)["measurements"]], ["m"])
 
 
-class DisksAndPlacementOfLevel8Test(DisksAndPlacementTest):
-    release = released.LEVEL_8
-
-
-class DisksAndPlacementOfLevel9Test(DisksAndPlacementTest):
-    release = released.LEVEL_9
-
-
-class DisksAndPlacementOfLevel10Test(DisksAndPlacementTest):
-    release = released.LEVEL_10
-
-
-class DisksAndPlacementOfLevel11Test(DisksAndPlacementTest):
-    release = released.LEVEL_11
-
-
-class DisksAndPlacementOfVersion09Test(DisksAndPlacementTest):
-    release = released.VERSION_0_9
-
-
-class DisksAndPlacementOfLevel12Test(DisksAndPlacementTest):
-    release = released.LEVEL_12
-
-
 class DatabaseMovesTest(ServerCase):
     """The log finishes a move that is half done in the snapshot, cancels a second, and leaves a third paused."""
 
@@ -365,26 +235,6 @@ class DatabaseMovesTest(ServerCase):
         self.assert_moves_are_whole()
         self.restart_at_the_supported_level()
         self.assert_moves_are_whole()
-
-
-class DatabaseMovesOfLevel9Test(DatabaseMovesTest):
-    release = released.LEVEL_9
-
-
-class DatabaseMovesOfLevel10Test(DatabaseMovesTest):
-    release = released.LEVEL_10
-
-
-class DatabaseMovesOfLevel11Test(DatabaseMovesTest):
-    release = released.LEVEL_11
-
-
-class DatabaseMovesOfVersion09Test(DatabaseMovesTest):
-    release = released.VERSION_0_9
-
-
-class DatabaseMovesOfLevel12Test(DatabaseMovesTest):
-    release = released.LEVEL_12
 
 
 class QueryRunnersTest(ServerCase):
@@ -409,37 +259,9 @@ class QueryRunnersTest(ServerCase):
         self.assert_only_the_holder_is_safe()
 
 
-class QueryRunnersOfLevel10Test(QueryRunnersTest):
-    release = released.LEVEL_10
-
-
-class QueryRunnersOfLevel11Test(QueryRunnersTest):
-    release = released.LEVEL_11
-
-
-class QueryRunnersOfVersion09Test(QueryRunnersTest):
-    release = released.VERSION_0_9
-
-
-class QueryRunnersOfLevel12Test(QueryRunnersTest):
-    release = released.LEVEL_12
-
-
 class RestartsAndExpiryTest(QueryRunnersTest):
     release = released.LEVEL_10
     name = "turns"
-
-
-class RestartsAndExpiryOfLevel11Test(RestartsAndExpiryTest):
-    release = released.LEVEL_11
-
-
-class RestartsAndExpiryOfVersion09Test(RestartsAndExpiryTest):
-    release = released.VERSION_0_9
-
-
-class RestartsAndExpiryOfLevel12Test(RestartsAndExpiryTest):
-    release = released.LEVEL_12
 
 
 class DoubtsTest(ServerCase):
@@ -466,14 +288,6 @@ class DoubtsTest(ServerCase):
         self.assert_doubts_are_whole("doubts_in_snapshot")
 
 
-class DoubtsOfVersion09Test(DoubtsTest):
-    release = released.VERSION_0_9
-
-
-class DoubtsOfLevel12Test(DoubtsTest):
-    release = released.LEVEL_12
-
-
 class AbsencesTest(ServerCase):
     """A server that had lost the record would open a new one, with a later time."""
 
@@ -491,6 +305,13 @@ class AbsencesTest(ServerCase):
     def test_snapshot(self):
         self.assert_absence_is_whole("absences_in_snapshot")
 
+
+# A case names the first release that has stored its files. Each later release has stored them too.
+for case in (StoredFilesTest, JobsAndRolesTest, ShardNotesTest, DisksAndPlacementTest, DatabaseMovesTest,
+             QueryRunnersTest, RestartsAndExpiryTest, DoubtsTest, AbsencesTest):
+    for later in released.ALL[released.ALL.index(case.release) + 1:]:
+        globals()[f"{case.__name__}_{later}"] = type(f"{case.__name__}_{later}", (case,), {"release": later})
+del case
 
 if __name__ == "__main__":
     harness.main()
