@@ -48,6 +48,9 @@ install(FILES ${CMAKE_SOURCE_DIR}/deploy/haproxy.cfg DESTINATION share/almanac/e
 # The script is in the chart's folder, because Helm reads no file outside it.
 set(repair_script ${CMAKE_SOURCE_DIR}/deploy/helm/almanac/files/repair.sh)
 install(PROGRAMS ${repair_script} DESTINATION share/almanac/examples RENAME influxd-repair COMPONENT tool)
+# These are in the collection's folder, because the playbook tries the rules before it installs a package.
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/ansible/playbooks/files/firewall DESTINATION share/almanac/examples
+        USE_SOURCE_PERMISSIONS COMPONENT tool)
 install(FILES ${CMAKE_BINARY_DIR}/bin/influxd_ctl DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tool)
 install(FILES ${CMAKE_BINARY_DIR}/share/influxd-ctl.1.gz ${CMAKE_BINARY_DIR}/share/influxd_ctl.1.gz
         DESTINATION share/man/man1 COMPONENT tool)

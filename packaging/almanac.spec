@@ -99,6 +99,7 @@ getent group influxd-gateway >/dev/null || groupadd --system influxd-gateway
 
 %post gateway
 %{reload_units}
+if %{has_systemd}; then systemctl start almanac-saved-rules.service || :; fi
 if %{has_systemd} && systemctl --quiet is-active influxd-gateway.service; then
   echo "almanac-gateway: the previous version still runs; to restart it, see /usr/share/doc/almanac-gateway/gateway_setup.md"
 fi

@@ -15,12 +15,14 @@ import unittest
 from pathlib import Path
 
 import nspawn
+import port_kit as ports
 from nspawn import network, pc
 from secured_cluster import data_node, private_hosts, shell_blocks
 
 METAS, DATAS = ("meta1", "meta2", "meta3"), ("data1", "data2")
 BALANCER, LATER = "lb", "data3"
 EXAMPLES = "/usr/share/almanac/examples"
+CONFIG = "/etc/influxdb/influxdb.conf"
 CURL = "cd /root/cluster; curl -sS --cacert authority.pem"
 
 #: What the page requires of its hosts. They have no route out, so the packages' dependencies are installed too.
@@ -142,26 +144,86 @@ class Production(unittest.TestCase):
             return self.hosts[BALANCER].shell("systemctl is-active haproxy; grep '^  server' /etc/haproxy/influxdb.cfg")
         before = balanced()
         # With Flux, the node's TCP port opens long before it responds.
-        self.admin.shell(r"sed -i 's/^\[http\]/&\n  flux-enabled = true/' /root/cluster/data1/influxdb.conf")
+        self.hosts["data1"].shell(r"sed -i.kept 's/^\[http\]/&\n  flux-enabled = true/; s/tsi1/inmem/' " + CONFIG)
         follow("production_shell.md", self.admin, self.hosts, "Add a data node later")
+        self.hosts["data1"].shell(f"cat {CONFIG}.kept >{CONFIG}")
+        self.hosts[LATER].shell(f"grep 'index-version = .inmem' {CONFIG}")
+        self.assertEqual((ports.is_open(LATER), ports.admits("data1", self.hosts[LATER])), (False, True))
         self.assertIn("server data3:8088 data3:8086 verifyhost data3\n", balanced())
         pc.wait_for("a query through the new node counts points", lambda: self.count(LATER) > 0, 30, 0.5)
         self.assert_gateway(LATER)
         self.wait_for_ok()
         follow("production_shell.md", self.admin, self.hosts, "Retire a data node")
         self.assertNotIn(LATER, self.admin.shell("influxd-ctl show"))
+        self.assertFalse(ports.admits("data1", self.hosts[LATER]))
         self.assertEqual((balanced(), self.hosts[LATER].attempt("systemctl is-active influxdb").stdout),
                          (before, "inactive\n"))
         self.wait_for_ok()
 
-    def test_requests_need_credentials_and_telegraf_may_only_write(self):
-        for request in ("https://meta1:8091/show-cluster", "https://data1:8086/debug/vars",
-                        "https://data1:8086/debug/pprof/cmdline", "https://data2:8086/query -d 'q=SHOW DATABASES'",
-                        "https://data2:8086/write?db=telegraf -d 'mem used=1i'"):
-            with self.subTest(request):
-                self.assertEqual(self.http_status(request), 401)
+    def test_each_caller_gets_only_what_it_was_granted(self):
+        ports.check_access({name: host for name, host in self.hosts.items() if name != LATER}, self.admin)
         self.assertEqual(self.http_status('--user "telegraf:$(cat telegraf.secret)" https://data1:8086/query '
                                           "-d 'q=SELECT * FROM telegraf..mem'"), 403)
+
+    def close_port(self, failure=""):
+        if not failure:
+            return follow("production_shell.md", self.admin, self.hosts, "Close port 8088")[0]
+        with self.assertRaisesRegex(AssertionError, failure):
+            follow("production_shell.md", self.admin, {}, "Close port 8088")
+
+    def test_port_8088_admits_all_addresses_of_members_and_the_trusted_ones(self):
+        server, trusted = self.hosts["meta2"], self.admin.root / "etc/almanac-trusted-networks"
+        self.assertEqual(self.close_port(), "")
+        with ports.with_an_old_kernel(self.hosts["data2"]):
+            self.close_port("data2 cannot load the rules.* your own firewall .* 10.99.0.")
+        with ports.with_a_leased_address(server):
+            self.close_port("meta2 has the dynamic address")
+            trusted.write_text(f"{network.BRIDGE_ADDRESS}  # backups\n{ports.SPARE_ADDRESS}/32\n")
+            self.close_port()
+        self.assertEqual(list(map(ports.is_open, DATAS)), [True, True])
+        trusted.unlink()
+        with ports.translated(server):
+            self.close_port("the rules shut meta2 out")
+            self.assertEqual([ports.admits(name, server) for name in DATAS], [True, True])
+        server.shell(f"ip address add {ports.SPARE_ADDRESS}/24 dev eth0")
+        self.close_port()
+        self.assertTrue(ports.admits("data1", server, ports.SPARE_ADDRESS))
+        server.shell(f"ip address delete {ports.SPARE_ADDRESS}/24 dev eth0")
+        self.close_port()
+        self.assertEqual([*map(ports.is_open, DATAS), ports.admits("data1", self.hosts[BALANCER])], 3 * [False])
+
+    def test_a_node_needs_the_rules_only_to_start(self):
+        host, show = self.hosts["data2"], "systemctl show -p InvocationID -p ActiveState influxdb influxd-gateway"
+        before = host.shell(show)
+        for verb, is_open in (("reload", False), ("restart", False), ("stop", True)):
+            host.shell(f"systemctl {verb} almanac-firewall")
+            self.assertEqual((host.shell(show), ports.is_open("data2")), (before, is_open))
+        with ports.with_an_old_kernel(host):
+            self.assertNotEqual(host.attempt("systemctl restart influxdb").returncode, 0)
+            self.assertIn("its port 8088 would be open", host.shell("journalctl --sync; journalctl -u influxdb"))
+        pc.wait_for("the node starts by itself",
+                    lambda: not self.admin.attempt(f"{CURL} https://data2:8086/ping").returncode, 120, 1)
+        self.assertFalse(ports.is_open("data2"))
+        self.wait_for_ok()
+
+    def test_saved_rules_load_again(self):
+        """The second round has only the gateway's package. The refusal's table names a control group that is gone."""
+        host = self.hosts["data1"]
+        host.shell("nft 'table inet own { chain in { type filter hook input priority 0; tcp dport 7 drop; }; }'")
+        own = host.shell("nft list table inet own")
+        refusal = ("table inet influxd_gateway_refusal {\n\tchain node {\n"
+                   '\t\tsocket cgroupv2 level 1 "gone" reject with tcp reset\n\t}\n}')
+        for has_firewall in (True, False):
+            for verb in ("start", "restart", "reload", "reload"):
+                host.shell('{ echo flush ruleset; nft list ruleset; echo "$REFUSAL"; } >/etc/nftables.conf\n'
+                           "grep -q 'flags owner' /etc/nftables.conf; nft delete table inet own\n"
+                           f"systemctl reset-failed; systemctl {verb} nftables", {"REFUSAL": refusal})
+                self.assertEqual((host.shell("nft list table inet own"), ports.is_open("data1")),
+                                 (own, not has_firewall))
+                self.assert_gateway("data1")
+            host.shell("systemctl stop nftables; nft -f /etc/nftables.conf; PATH=$PATH:/usr/local/sbin\n"
+                       + "almanac-firewall remove" * has_firewall)
+        self.close_port()
 
     def test_no_secret_is_printed_logged_or_readable_by_other_users(self):
         secrets = self.admin.shell("cat /root/cluster/*.secret").split()

@@ -77,6 +77,7 @@ class Installed(unittest.TestCase):
                      "share/doc/almanac-meta/migrate.md", "share/doc/almanac-meta/THIRD_PARTY_CRATES.txt",
                      "share/almanac/proto/almanac/command.proto", "share/almanac/openapi.yaml",
                      "share/almanac/examples/influxdb.conf", "share/almanac/examples/influxdb.service",
+                     "share/almanac/examples/firewall/close-port", "lib/systemd/system/almanac-saved-rules.service",
                      "share/almanac/examples/haproxy.cfg", "share/almanac/examples/influxd-repair",
                      "libexec/almanac/influxd-repair", "lib/systemd/system/influxd-repair.service",
                      "share/almanac/monitoring/alerts.yml", "share/almanac/monitoring/dashboard.json"):
