@@ -72,6 +72,9 @@ create_metrics_user() {
 # add-data also succeeds for a known node that it cannot reach, so the node's own file decides.
 attach() { influxd-ctl add-data "$NODE_ADDRESS" && is_attached; }
 
+# As attach, for a node whose volume is elsewhere.
+add_node() { influxd-ctl add-data "$1" && [[ $(curl --silent --max-time 5 "http://$1/status") == *'"joined"'* ]]; }
+
 attach_if_listed() {
   local nodes
   nodes=$(influxd-ctl show -o json) || return
@@ -145,7 +148,7 @@ case ${1:-} in
   joined) [ -f $added ] && is_attached && { [ -z "${READY_URL:-}" ] || ! is_refused; } ;;
   all)
     create_admins
-    for address in "${@:2}"; do retry influxd-ctl add-data "$address"; done
+    for address in "${@:2}"; do retry add_node "$address"; done
     touch /tmp/done
     idle
     ;;
