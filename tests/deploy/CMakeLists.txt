@@ -11,11 +11,10 @@ almanac_package_test(deploy_test deploy_test.py TIER release TIMEOUT 900 LABELS 
 almanac_package_test(chart_rendered_test chart_test.py TIER release TIMEOUT 120 LABELS cluster ARGS Rendered)
 almanac_package_test(chart_upgrade_test installed_test.py TIER release TIMEOUT 1500 LABELS real-nodes LOCK kubernetes
                      ARGS Chart.test_install_upgrade_and_reinstall)
-# Its release is neither the first nor the last, so the release check does not build it.
-almanac_package_test(chart_released_test installed_test.py TIER all TIMEOUT 1200 LABELS real-nodes LOCK kubernetes
-                     ARGS Released)
-almanac_package_test(chart_last_released_test installed_test.py TIER release TIMEOUT 1200 LABELS real-nodes LOCK kubernetes
+almanac_package_test(chart_last_released_test released_test.py TIER release TIMEOUT 1800 LABELS real-nodes LOCK kubernetes
                      ARGS LastReleased)
+almanac_package_test(chart_too_old_test released_test.py TIER release TIMEOUT 900 LABELS real-nodes LOCK kubernetes
+                     ARGS TooOld)
 almanac_package_test(chart_tls_test installed_test.py TIER release TIMEOUT 1200 LABELS real-nodes LOCK kubernetes
                      ARGS Chart.test_tls_backup_and_restore)
 almanac_package_test(chart_of_reference_test installed_test.py TIER release TIMEOUT 900 LABELS real-nodes LOCK kubernetes
@@ -26,8 +25,7 @@ almanac_package_test(chart_routine_test routine_test.py TIER release TIMEOUT 240
                      ARGS Routine.test_with_helm)
 almanac_package_test(chart_gateways_test routine_test.py TIER release TIMEOUT 1500 LABELS real-nodes LOCK kubernetes
                      ARGS Routine.test_gateways_go_in_and_out)
-almanac_package_test(chart_production_test routine_test.py TIER release TIMEOUT 1200 LABELS real-nodes LOCK kubernetes
-                     ARGS Routine.test_the_production_values)
+almanac_package_test(chart_production_test defaults_test.py TIER release TIMEOUT 1200 LABELS real-nodes LOCK kubernetes)
 almanac_package_test(chart_losses_test routine_test.py TIER release TIMEOUT 1200 LABELS real-nodes LOCK kubernetes
                      ARGS Routine.test_lost_volume_and_lost_meta_servers)
 almanac_package_test(chart_repair_test routine_test.py TIER release TIMEOUT 900 LABELS real-nodes LOCK kubernetes
@@ -38,3 +36,5 @@ almanac_package_test(compose_test compose_test.py TIER release TIMEOUT 900 LABEL
 
 almanac_test_row(repair_script_test TIER quick TIMEOUT 120 LABELS unit
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/repair_test.py)
+almanac_test_row(index_script_test TIER quick TIMEOUT 60 LABELS unit
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/index_test.py)

@@ -2,10 +2,12 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """What the Helm chart renders."""
+import base64
 import json
 import re
 import tempfile
 import unittest
+from pathlib import Path
 
 import yaml
 
@@ -15,11 +17,20 @@ from kit import harness, pc
 
 CHART = kit.DEPLOY / "helm/almanac"
 VALUES = yaml.safe_load((CHART / "values.yaml").read_text())
+#: With these, the chart generates nothing, so two renderings are equal.
+FIXED = "existingSecret=s,tls.secretName=tls"
 
 
-def render(*settings, release="x", chart=CHART):
-    text = kit.run(kit.tool("helm"), "template", release, chart, *(f"--set={setting}" for setting in settings))
+def render(*settings, release="x", chart=CHART, values=()):
+    text = kit.run(kit.tool("helm"), "template", release, chart, *(f"--values={CHART}/{name}" for name in values),
+                   *(f"--set={setting}" for setting in settings))
     return {(o["kind"], o["metadata"]["name"]): o for o in yaml.safe_load_all(text) if o}
+
+
+def templates(objects):
+    """Of all pods."""
+    return [o["spec"].get("jobTemplate", o)["spec"]["template"] for (kind, _), o in objects.items()
+            if kind in ("StatefulSet", "Job", "CronJob")]
 
 
 def leaves(value, path=()):
@@ -33,37 +44,76 @@ def leaves(value, path=()):
 
 class Rendered(unittest.TestCase):
     def test_the_plain_manifests_are_the_charts_meta_servers(self):
-        only_in_chart = {"app.kubernetes.io/instance", "fsGroupChangePolicy", "INFLUXD_CTL_AUTH_TYPE",
-                         "INFLUXD_CTL_BIND_TLS", "INFLUXDB_META_DATA_USE_TLS"}
-        for folder, settings in (("base", []), ("tls", ["tls.secretName=meta-tls"])):
-            objects = render("existingSecret=meta", "meta.image=almanac-meta", "networkPolicy.enabled=false", *settings)
+        """They have no data nodes, and so need neither the user `almanac` nor its script."""
+        only_in_chart = {"app.kubernetes.io/instance", "fsGroupChangePolicy", "INFLUXD_CTL_AUTH_TYPE", "setup",
+                         "INFLUXD_CTL_BIND_TLS", "INFLUXDB_META_DATA_USE_TLS", "INFLUXD_CTL_DATA_USER",
+                         "INFLUXD_CTL_DATA_PWD_FILE"}
+        for folder, setting in (("base", "tls.enabled=false"), ("tls", "tls.secretName=meta-tls")):
+            objects = render("existingSecret=meta", "meta.image=almanac-meta", "networkPolicy.enabled=false", setting,
+                             "meta.resources.requests.cpu=100m,meta.resources.requests.memory=256Mi",
+                             values=["values-trial.yaml"])
+            server, = objects["StatefulSet", "x-meta"]["spec"]["template"]["spec"]["containers"]
+            del server["command"][:server["command"].index("serve") + 1]
+            join, = (entry for entry in server["env"] if entry["name"] == "INFLUXDB_META_JOIN")
+            servers = objects["ConfigMap", "x-setup"]["data"][join.pop("valueFrom")["configMapKeyRef"]["key"]]
+            join["value"] = re.sub(r"\w+\.svc", "$(POD_NAMESPACE).svc", servers)
             chart = {(kind, name[2:]): json.loads(json.dumps(o).replace("x-meta", "meta"))
                      for (kind, name), o in objects.items() if name.startswith("x-meta")}
             self.assertEqual({at: leaf for at, leaf in leaves(chart).items() if not only_in_chart & set(at)},
                              leaves(manifests.kustomize(folder)), folder)
 
-    def test_data_nodes_get_the_examples_timers_unless_the_user_sets_others(self):
-        def environment(*settings):
-            container = render(*settings)["StatefulSet", "x-data"]["spec"]["template"]["spec"]["containers"][0]
-            return [(entry["name"], entry.get("value")) for entry in container["env"]]
+    def test_the_references_chart_gets_the_examples_timers(self):
         example = (kit.TESTS.parent / "conf/examples/influxdb.conf").read_text()
+        shipped = manifests.load("helm", "reference-values.yaml")[0]["data"]["env"]
         for section, key in (("coordinator", "pool-max-idle-time"), ("hinted-handoff", "retry-max-interval")):
             variable = f"INFLUXDB_{section}_{key}".upper().replace("-", "_")
-            for shipped in (dict(environment()), manifests.load("compose.yaml")[0]["x-data-environment"],
-                            manifests.load("helm", "reference-values.yaml")[0]["data"]["env"]):
-                self.assertIn(f'  {key} = "{shipped[variable]}"', example)
-            changed = environment(f"data.env.{variable}=7s")
-            self.assertEqual([value for name, value in changed if name == variable], ["7s"])
+            self.assertIn(f'  {key} = "{shipped[variable]}"', example)
 
-    def test_the_rules_are_those_of_the_package(self):
+    def test_the_users_variables_replace_the_charts(self):
+        objects = render("data.env.INFLUXDB_DATA_DIR=7", "data.env.INFLUXDB_DATA_INDEX_VERSION=inmem",
+                         "meta.env.INFLUXDB_META_JOIN=7")
+        for part, variable in (("data", "INFLUXDB_DATA_DIR"), ("meta", "INFLUXDB_META_JOIN")):
+            container = objects["StatefulSet", "x-" + part]["spec"]["template"]["spec"]["containers"][0]
+            self.assertEqual([entry.get("value") for entry in container["env"] if entry["name"] == variable], ["7"])
+        prepare = objects["StatefulSet", "x-data"]["spec"]["template"]["spec"]["initContainers"][1]
+        self.assertIn({"name": "INFLUXDB_DATA_INDEX_VERSION", "value": "inmem"}, prepare["env"])
+
+    def test_the_defaults_are_the_production_values(self):
+        self.assertEqual(render(FIXED), render(FIXED, values=["values-production.yaml"]))
+
+    def test_a_generated_certificate_lasts_ten_years(self):
+        data = render()["Secret", "x-generated-tls"]["data"]
+        self.assertCountEqual(data, ["ca.crt", "tls.crt", "tls.key"])
+        for key in ("ca.crt", "tls.crt"):
+            kit.run("openssl", "x509", "-checkend", str(3652 * 86400), input=base64.b64decode(data[key]).decode())
+
+    def test_an_existing_secret_needs_a_choice_of_tls(self):
+        for settings in ([], ["tls.enabled=true"]):
+            with self.assertRaisesRegex(pc.ClusterError, "with existingSecret, choose TLS"):
+                render("existingSecret=s", *settings)
+        with self.assertRaisesRegex(pc.ClusterError, "contradicts"):
+            render(FIXED, "tls.enabled=false")
+        for setting, is_secure in (("tls.enabled=false", False), ("tls.secretName=tls", True)):
+            objects = render("existingSecret=s", setting)
+            self.assertNotIn("Secret", [kind for kind, _ in objects])
+            self.assertEqual({"/run/tls" in str(template) for template in templates(objects)}, {is_secure})
+
+    def test_one_value_sets_the_resources_of_all_helpers(self):
+        objects = render("zones.enabled=true", "helpers.resources.limits.cpu=1")
+        pods = [template["spec"] for template in templates(objects)]
+        self.assertCountEqual([container["name"] for pod in pods
+                               for container in (*pod.get("initContainers", []), *pod["containers"])
+                               if "limits" not in container["resources"]], ["meta", "data", "gateway"])
+
+    def test_the_packaged_chart_has_the_rules(self):
         with tempfile.TemporaryDirectory() as folder:
-            kit.run("cp", "-r", CHART, folder)
-            objects = render("prometheusRule.enabled=true", chart=folder + "/almanac")
+            kit.run(kit.tool("helm"), "package", CHART, "--destination", folder)
+            objects = render("prometheusRule.enabled=true", chart=next(Path(folder).iterdir()))
         self.assertEqual(objects["PrometheusRule", "x-meta"]["spec"], manifests.load("monitoring", "alerts.yml")[0])
 
     def test_a_job_that_changes_gets_another_name(self):
-        changes = ("meta.image=other", "adminUser=root", "tls.secretName=tls", "backup.enabled=true",
-                   "existingSecret=s", "serviceMonitor.enabled=true", "meta.nodeSelector.a=b",
+        changes = ("meta.image=other", "adminUser=root", "tls.secretName=tls", "backup.enabled=false",
+                   FIXED, "serviceMonitor.enabled=true", "meta.nodeSelector.a=b",
                    "imagePullSecrets[0].name=s")
         jobs = [[name for kind, name in render(*settings, release="x" * 40) if kind == "Job"]
                 for settings in ([], [], *([change] for change in changes))]
@@ -72,37 +122,36 @@ class Rendered(unittest.TestCase):
         self.assertLessEqual(len(jobs[0][0]), 60, "room for a revision of four digits")
 
     def test_reused_values_lack_the_newer_keys(self):
-        self.assertEqual(render("existingSecret=s", "scaling=null", "data.startDelaySeconds=null",
-                                "data.stopDelaySeconds=null"), render("existingSecret=s"))
+        self.assertEqual(render(FIXED, "scaling=null", "data.startDelaySeconds=null", "data.stopDelaySeconds=null",
+                                "helpers=null", "tls.enabled=null"), render(FIXED))
 
     def test_a_gateway_gets_its_nodes_settings_and_no_privilege(self):
-        on = "existingSecret=s", "gateway.enabled=true"
-        objects = render(*on, "zones.enabled=true", "tls.secretName=tls", "data.env.A=b")
+        on = FIXED, "gateway.enabled=true"
+        objects = render(*on, "zones.enabled=true", "data.env.A=b")
         pod = objects["StatefulSet", "x-data"]["spec"]["template"]["spec"]
         node, gateway, _ = pod["containers"]
         self.assertEqual((gateway["env"][2:], gateway["securityContext"]), (node["env"], node["securityContext"]))
         source = gateway["env"][0]["valueFrom"]["configMapKeyRef"]
         self.assertRegex(objects["ConfigMap", source["name"]]["data"][source["key"]],
                          r"^(x-meta-[012]\.x-meta\.\w+\.svc:8091,?){3}$")
-        self.assertEqual(render(*on, "meta.replicas=5")["StatefulSet", "x-data"], render(*on)["StatefulSet", "x-data"])
-        self.assertEqual([container["name"] for container in pod["initContainers"]], ["tools", "hosts", "zone"])
+        self.assertEqual(templates(render(*on, "meta.replicas=5")), templates(render(*on)))
+        self.assertEqual([container["name"] for container in pod["initContainers"]],
+                         ["tools", "prepare", "hosts", "zone"])
         self.assertEqual(objects["NetworkPolicy", "x-data"]["spec"]["ingress"][1],
                          {"ports": [{"port": 8086}, {"port": 8090}]})
         self.assertEqual(render(*on, "gateway.resources=null"), render(*on))
-        self.assertEqual(render(on[0], "gateway=null"), render(on[0]))
+        self.assertEqual(render(FIXED, "gateway=null"), render(FIXED, "gateway.enabled=false"))
 
     def test_only_the_releases_pods_reach_the_ports_without_a_password(self):
-        objects = render("backup.enabled=true")
-        templates = [o["spec"].get("jobTemplate", o)["spec"]["template"] for (kind, _), o in objects.items()
-                     if kind in ("StatefulSet", "Job", "CronJob")]
-        for part, port in (("meta", 8091), ("data", 8086)):
+        objects = render()
+        for part, ports in (("meta", [8091]), ("data", [8086, 8090])):
             inner, outer = objects["NetworkPolicy", "x-" + part]["spec"]["ingress"]
             self.assertCountEqual([peer["podSelector"]["matchLabels"] for peer in inner["from"]],
-                                  [template["metadata"]["labels"] for template in templates])
-            self.assertEqual(outer, {"ports": [{"port": port}]})
+                                  [template["metadata"]["labels"] for template in templates(objects)])
+            self.assertEqual(outer, {"ports": [{"port": port} for port in ports]})
 
     def test_a_backup_to_a_bucket_gets_its_keys_and_needs_no_claim(self):
-        settings = "existingSecret=s", "backup.enabled=true", "backup.s3.url=s3://b/p"
+        settings = FIXED, "backup.enabled=true", "backup.s3.url=s3://b/p"
         objects = render(*settings, "backup.s3.secretName=keys", "backup.s3.addressingStyle=virtual")
         (container,) = objects["CronJob", "x-backup"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"]
         self.assertEqual((container["command"][-1], container["envFrom"]),
@@ -118,7 +167,7 @@ class Rendered(unittest.TestCase):
         usual = ("podLabels.team=a", r"podLabels.app\.kubernetes\.io/name=other", "priorityClassName=high",
                  "affinity.nodeAffinity.a=b", "topologySpreadConstraints[0].maxSkew=2",
                  "podSecurityContext.runAsUser=7", "securityContext.runAsGroup=8")
-        common = "existingSecret=s", "gateway.enabled=true", "zones.enabled=true"
+        common = FIXED, "gateway.enabled=true", "zones.enabled=true"
         before = render(*common)
         for part, other in (("meta", "data"), ("data", "meta")):
             objects = render(*common, *(f"{part}.{setting}" for setting in usual))
@@ -141,11 +190,13 @@ class Rendered(unittest.TestCase):
         for setting in ("meta.replicas=2", "data.replicas=0", "meta.replica=3", "backup.keep=0", "data.storage=big",
                         "zones.nodeLabel=a|b", "adminUser=-x", "backup.schedule=daily", "existingSecret=My_Secret",
                         "scaling.timeoutSeconds=0", "data.startDelaySeconds=-1", "data.stopDelaySeconds=-1",
-                        "backup.s3.url=gs://b", "backup.s3.addressingStyle=host"):
+                        "backup.s3.url=gs://b", "backup.s3.addressingStyle=host", "tls.enabled=on"):
             with self.assertRaisesRegex(pc.ClusterError, "schema", msg=setting):
                 render(setting)
         with self.assertRaisesRegex(pc.ClusterError, "host names"):
             render(release="a.b")
+        with self.assertRaisesRegex(pc.ClusterError, "create another admin"):
+            render("adminUser=almanac")
 
     def test_the_version_is_the_programs(self):
         version = re.search(r"\d+\.\d+\.\d+", (kit.TESTS.parent / "CMakeLists.txt").read_text().split("project(")[1])[0]

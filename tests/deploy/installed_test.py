@@ -5,29 +5,21 @@
 
 ALMANAC_REFERENCE_CHART names the folder of the reference's chart, to run it with deploy/helm/reference-values.yaml.
 """
-import json
 import os
 import re
 import types
 import unittest
+from pathlib import Path
 
-import images
 import kit
 import kubernetes
 import release
-import released
 import sandbox
 from kit import harness, pc
 from release import HASTY, certificate_files, steps
 
 
 class Chart(release.Case):
-    def back_up(self):
-        self.kubectl("create", "job", "now", "--from=cronjob/db-backup")
-        self.kubectl("wait", "--for=condition=complete", "--timeout=5m", "job/now")
-        manifest, = (self.cluster.volume("db-backup") / "cluster").glob("*.manifest")
-        return {file["database"] for file in json.loads(manifest.read_text())["files"]}
-
     def add_monitoring_types(self):
         """Without the schemas of the Prometheus Operator."""
         schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
@@ -60,8 +52,11 @@ class Chart(release.Case):
         with self.assertRaisesRegex(pc.ClusterError, "violates PodSecurity"):
             self.kubectl("run", "unrestricted", "--image=none", "--dry-run=server")
         self.add_monitoring_types()
-        printed = self.follow("".join(steps("Install the chart")).replace(release.PRODUCTION, "") +
-                              "curl --retry 5 --retry-connrefused --fail --silent http://localhost:8084/ui/")
+        printed = self.follow("".join(steps("Install the chart")).replace("--wait", f"{release.TRIAL} --wait") +
+                              'curl --retry 5 --retry-connrefused -fs --cacert <(echo "$CA") '
+                              "https://localhost:8084/ui/")
+        self.wait_rolled_out()
+        authority = self.authority()
         self.assertNotIn("PodSecurity", printed)
         self.assertIn("<title>", printed)
         self.assertEqual(self.members(), (3, 2))
@@ -76,7 +71,7 @@ class Chart(release.Case):
         self.helm("upgrade", *HASTY, *options)
         self.follow(steps("Scale")[0])
         self.wait_rolled_out()
-        self.assertEqual(self.cluster.secret("db-secrets"), secrets)
+        self.assertEqual((self.cluster.secret("db-secrets"), self.authority()), (secrets, authority))
         for number in range(3):
             self.assert_points(number)
         self.until("the zones are set", lambda: self.ctl("show", "-v").count("zone=" + kubernetes.ZONE) == 3, 60)
@@ -96,16 +91,24 @@ class Chart(release.Case):
         self.cluster.command("helm", "uninstall", "db")
         self.until("the pods are gone", lambda: not self.pod_ids())
         self.helm("install", *HASTY, "zones.enabled=true")
-        self.assertEqual(self.cluster.secret("db-secrets"), secrets)
+        self.assertEqual((self.cluster.secret("db-secrets"), self.authority()), (secrets, authority))
         self.assert_points(1)
         self.assertEqual(self.members(), (3, 2))
         self.helm("upgrade", "data.replicas=3")
         self.until("the zone is set again", lambda: self.ctl("show", "-v").count("zone=" + kubernetes.ZONE) == 3, 60)
 
     def test_tls_backup_and_restore(self):
+        """Under a quota on limits, with the operator's certificate, and a Secret whose values end in a newline."""
         files = certificate_files(self, "*.db-meta", "db-meta", "db-meta-api", "*.db-data", "db-data-api")
-        self.cluster.shell(*steps("TLS"), files)
-        self.helm("install", *HASTY, "tls.secretName=db-tls", "backup.enabled=true", "data.replicas=3")
+        self.cluster.shell(steps("TLS")[0], files)
+        self.cluster.shell("openssl rand -hex 32 >internal-shared-secret; openssl rand -hex 16 >admin-password\n"
+                           "kubectl create secret generic db-secrets --from-file=internal-shared-secret,admin-password")
+        self.kubectl("create", "quota", "limits", "--hard=limits.cpu=100,limits.memory=100Gi")
+        self.until("the quota applies", lambda: self.cluster.get("quota", "limits")["status"].get("used"))
+        limits = [f"{part}.resources.limits.{limit}" for part in ("meta", "data", "gateway", "helpers")
+                  for limit in ("cpu=2", "memory=1Gi")]
+        self.helm("install", *HASTY, *limits, "existingSecret=db-secrets", "tls.secretName=db-tls",
+                  "zones.enabled=true", "backup.enabled=true", "data.replicas=3")
         self.client().write_points()
         self.assertEqual(self.back_up(), {"db"})
         self.shrink_at_the_second_attempt()
@@ -113,38 +116,9 @@ class Chart(release.Case):
         self.follow(restore.replace('"metrics"', '"db"'))
         self.kubectl("wait", "--for=condition=complete", "--timeout=5m", "job/restore")
         self.assertEqual(self.client(1).count("restored..m"), 100)
-
-
-class Released(release.Case):
-    commit, version = released.LEVEL_5, "0.2.0"
-    is_together = False   # This release has no placement rules.
-
-    def other_images(self):
-        programs = released.programs(self.commit)
-        return {f"{images.META}:{self.version}":
-                {name: f"{programs}/{name}" for name in ("influxd-meta", "influxd-ctl")}}
-
-    def test_upgrade_from_the_released_chart(self):
-        """The kept values name the old image, so the chart must first work with the old programs."""
-        root = self.cluster.root
-        kit.run("git", "-C", harness.ROOT, "archive", f"--output={root}/chart.tar", self.commit, "deploy")
-        kit.run("tar", "-C", root, "-xf", root / "chart.tar")
-        self.helm("install", "data.replicas=3", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=3s",
-                  chart=root / "deploy/helm/almanac")
-        self.client().write_points()
-        secrets = self.cluster.secret("db-secrets")
-        self.helm("upgrade", *HASTY)
-        self.assert_points(0)
-        self.helm("upgrade", f"meta.image={images.META}:next")
-        self.assertEqual((self.members(), self.cluster.secret("db-secrets")), ((3, 3), secrets))
-        self.shrink_at_the_second_attempt()
-        for number in range(2):
-            self.assert_points(number)
-
-
-class LastReleased(Released):
-    commit, version = released.LEVEL_12, "0.10.0"
-    is_together = True
+        self.assertNotIn("failed quota", self.kubectl("get", "events"))
+        self.helm("upgrade", "tls.secretName=")
+        self.assertEqual(self.authority(), Path(files["ca.crt"]).read_text(), "the values no longer name the Secret")
 
 
 class Others(kubernetes.Case):

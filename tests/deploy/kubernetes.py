@@ -26,7 +26,7 @@ PODS, SERVICES = "10.99.0.0/24", "10.96.0.0/24"
 NAMESPACE = "default"
 VOLUMES = 24
 CONTROLLERS = ("statefulset,job,serviceaccount,root-ca-cert-publisher,garbagecollector,endpointslice,nodelifecycle,"
-               "persistentvolume-binder,pvc-protection,disruption")
+               "persistentvolume-binder,pvc-protection,disruption,resourcequota")
 SOCKET = "/run/containerd/containerd.sock"
 
 CONTAINERD = """version = 2

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The chart's release `db`, as docs/kubernetes.md names it, in a test's cluster."""
 import json
+import ssl
 
 import images
 import kit
@@ -10,7 +11,7 @@ from secured_cluster import manual
 from tls_test import Authority
 
 CHART = kit.DEPLOY / "helm/almanac"
-PRODUCTION = "-f deploy/helm/almanac/values-production.yaml"
+TRIAL = f"--values={CHART}/values-trial.yaml"
 #: The node has as few as two cores.
 SMALL = "data.resources.requests.cpu=50m"
 #: For the tests in which no client runs.
@@ -40,12 +41,13 @@ def certificate_files(case, *names):
 
 
 class Case(kubernetes.Case):
-    is_together = True
+    def helm(self, verb, *settings, chart=CHART, values=None):
+        """Installs the trial, or upgrades with the kept values, unless given `values`.
 
-    def helm(self, verb, *settings, chart=CHART):
-        """An upgrade keeps the earlier values. Returns when all pods are new and ready."""
-        reuse = ["--reuse-values"] if verb == "upgrade" else []
-        self.cluster.command("helm", verb, "db", chart, "--wait", "--timeout=12m", *reuse, *flags(*settings))
+        Returns when all pods are new and ready.
+        """
+        values = ["--reuse-values" if verb == "upgrade" else TRIAL] if values is None else values
+        self.cluster.command("helm", verb, "db", chart, "--wait", "--timeout=12m", *values, *flags(*settings))
         self.wait_rolled_out()
         self.note(f"helm {verb} {' '.join(settings)}")
 
@@ -54,6 +56,16 @@ class Case(kubernetes.Case):
             self.kubectl("rollout", "status", "statefulset/" + name)
             count = self.cluster.get("statefulset", name)["spec"]["replicas"]
             self.until(f"{name} has {count} pods", lambda: len(self.cluster.pods(name)) == count)
+        authority = self.authority()
+        kit.pc.TLS_CONTEXT = ssl.create_default_context(cadata=authority) if authority else None
+
+    def pod_spec(self, part):
+        return self.cluster.get("statefulset", "db-" + part)["spec"]["template"]["spec"]
+
+    def authority(self):
+        """The certificate of the release's CA, or None without TLS."""
+        return next((self.cluster.secret(volume["secret"]["secretName"])["ca.crt"]
+                     for volume in self.pod_spec("data")["volumes"] if volume["name"] == "tls"), None)
 
     def ctl(self, *arguments):
         return self.kubectl("exec", "db-meta-0", "--", "influxd-ctl", *arguments)
@@ -70,17 +82,37 @@ class Case(kubernetes.Case):
     def client(self, number=None):
         """Of one data node, or of the Service."""
         name = f"db-data-api.{kubernetes.NAMESPACE}.svc" if number is None else host("data", number)
-        return kit.Client(name + ":8086", "admin", self.cluster.secret("db-secrets")["admin-password"])
+        return kit.Client(name + ":8086", "admin",
+                          self.cluster.secret("db-secrets")["admin-password"].rstrip("\n"))
+
+    def index_types(self, number):
+        """Of the shards of the database `db` on a data node."""
+        shards = self.cluster.volume(f"data-db-data-{number}").glob("data/db/autogen/*")
+        return {"tsi1" if (shard / "index").is_dir() else "inmem" for shard in shards}
+
+    def back_up(self):
+        """Runs the nightly Job, which fails on any doubt. Returns the databases in the newest backup."""
+        self.kubectl("delete", "job", "now", "--ignore-not-found")
+        self.kubectl("create", "job", "now", "--from=cronjob/db-backup")
+        ended = self.until("the backup ends", lambda: self.cluster.get("job", "now")["status"].get("conditions"))
+        self.assertNotIn("Fail", str(ended), self.kubectl("logs", "job/now"))
+        manifest = max((self.cluster.volume("db-backup") / "cluster").glob("*.manifest"))
+        return {file["database"] for file in json.loads(manifest.read_text())["files"]}
+
+    def assert_maintenance_works(self):
+        """The leader lets a node stop only if it can read the handoff queues."""
+        node = host("data", 1) + ":8088"
+        self.ctl("maintenance", "start", "-wait", "3m", node)
+        self.ctl("maintenance", "end", "-wait", "3m", node)
+        self.until("the node gets clients again", lambda: "db-data-1" in self.cluster.ready("db-data"))
 
     def assert_points(self, number):
-        """A data node can drop a count() of a spread database, so only the values are checked there."""
         client = self.client(number)
         # DNS can still have the pod's previous address.
         result = self.until("the node responds", lambda: client.query("SELECT v FROM m"), 90)
         self.assertEqual([value for series in result.get("series", []) for _, value in series["values"]],
                          list(range(100)))
-        if self.is_together:
-            self.assertEqual(client.count(), 100)
+        self.assertEqual(client.count(), 100)
 
     def shrink_at_the_second_attempt(self):
         """From three data nodes to two, with HASTY. The first attempt has no time for both the drain and the pause."""

@@ -12,7 +12,7 @@ import images
 import kit
 import release
 import sandbox
-from release import CHART, certificate_files, host, steps
+from release import CHART, host, steps
 from traffic import SERIES, Traffic
 
 
@@ -85,9 +85,7 @@ class Routine(release.Case):
         """With TLS and the default waits. The third node owns nothing, so it reads through the others' gateways."""
         def gateways():
             return self.ctl("show", "-v").partition("Behind a gateway:")[2].partition("\n")[0].count(":8088")
-        files = certificate_files(self, "*.db-meta", "db-meta", "db-meta-api", "*.db-data", "db-data-api")
-        self.cluster.shell(*steps("TLS"), files)
-        self.helm("install", "data.replicas=3", "tls.secretName=db-tls")
+        self.helm("install", "data.replicas=3", "gateway.enabled=false")
         self.start_traffic(homes=(0, 1))
         with self.unnoticed("put in"):
             self.follow(*steps("Gateways"))
@@ -99,24 +97,6 @@ class Routine(release.Case):
             self.helm("upgrade", "gateway.enabled=false")
             self.until("no node answers through a gateway", lambda: gateways() == 0)
         self.assert_nothing_lost(3)
-
-    def test_the_production_values(self):
-        """The cluster has one node, so the values first keep pods from starting, and then run without that rule."""
-        def refused():
-            return sorted(name[:7] for part in ("meta", "data") for name, pod in self.cluster.pods("db-" + part).items()
-                          if "anti-affinity" in str(pod["status"].get("conditions")))
-        install = steps("Install the chart")[0].replace("--wait", f"--set {release.SMALL} --wait")
-        self.assertIn(release.PRODUCTION, install)
-        self.follow(install.replace("--wait", ""))
-        self.until("only one pod of each kind gets the node", lambda: refused() == ["db-data", "db-meta", "db-meta"])
-        self.cluster.command("helm", "uninstall", "db", "--wait")
-        self.until("the pods are gone", lambda: not self.pod_ids())
-        self.follow(install.replace("--wait", "--set meta.affinity=null,data.affinity=null --wait --timeout 12m"))
-        self.client().write_points()
-        self.until("both nodes answer through gateways", lambda: "on all data nodes" in self.ctl("status"))
-        self.assert_points(1)
-        self.kubectl("create", "job", "now", "--from=cronjob/db-backup")
-        self.kubectl("wait", "--for=condition=complete", "--timeout=5m", "job/now")
 
     def test_lost_volume_and_lost_meta_servers(self):
         """Without a start delay, only the leader's decision keeps clients from the empty node."""
@@ -143,8 +123,7 @@ class Routine(release.Case):
             self.assert_points(1)
             self.assertNotIn("Failed to open shard", log())
 
-        self.helm("install", *release.HASTY, "data.env.INFLUXDB_DATA_INDEX_VERSION=tsi1",
-                  f"data.image={images.WITHOUT_SHELL}")
+        self.helm("install", *release.HASTY, f"data.image={images.WITHOUT_SHELL}")
         self.client().write_points()
         empty("data/*/*/*/index/*/MANIFEST")
         self.kubectl("exec", "db-data-1", "-c", "data", "--", *kit.SUPPLIED_BASH, "-c", "kill 1")
@@ -178,8 +157,8 @@ class Routine(release.Case):
             self.assertLess(max([look, *low]) - min([look, *low]), 10)
 
     def apply(self, *settings):
-        manifests = self.cluster.command("helm", "template", "db", CHART, *release.flags(
-            "existingSecret=db-secrets", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s", *settings))
+        manifests = self.cluster.command("helm", "template", "db", CHART, release.TRIAL, *release.flags(
+            "existingSecret=db-secrets", "tls.enabled=false", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s", *settings))
         self.kubectl("apply", "--filename=-", input=manifests)
         self.wait_rolled_out()
         self.note("kubectl apply " + " ".join(settings))
@@ -194,7 +173,7 @@ class Routine(release.Case):
         self.assertEqual(self.members(), (5, 3))
         self.start_traffic(homes=(0, 2))
         with self.unnoticed("removal by hand"):
-            self.assertTrue(self.shards_of(2))
+            self.assertEqual(self.index_types(2), {"tsi1"})
             for commands in steps("Scale without the hook"):
                 self.follow(commands)
             self.kubectl("delete", "pod", "db-data-2")

@@ -1,20 +1,21 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 #
-# See docs/kubernetes.md.
+# The defaults are for production, and need three Kubernetes nodes. For one, add values-trial.yaml. See docs/kubernetes.md.
 
 imagePullSecrets: []
 
 # A Secret with the keys internal-shared-secret and admin-password, and for the ServiceMonitor metrics-user and
 # metrics-password. Empty: the chart generates one. Set it if your tool only renders the chart, as Argo CD does.
+# With it, a new release needs tls.secretName or tls.enabled.
 existingSecret: ""
 
-# The first admin. It is created only while the cluster has no admin.
+# The first admin. It is created only while the cluster has no admin but `almanac`, which the chart maintains.
 adminUser: admin
 
 meta:
   # Almanac has no public image. Build it, and push it to your registry.
-  image: almanac-meta:0.11.0
+  image: almanac-meta:0.12.0
   replicas: 3
   storage: 2Gi
   # Empty: the cluster's default class.
@@ -28,8 +29,8 @@ meta:
   tolerations: []
   # Further labels of the StatefulSet's pods.
   podLabels: {}
-  # Its podAntiAffinity replaces the chart's, which only prefers different nodes. It may use templates, as in
-  # values-production.yaml.
+  # Without a podAntiAffinity, a running release keeps its own, and a new one gets that of values-production.yaml,
+  # which requires a Kubernetes node for each pod. It may use templates.
   affinity: {}
   # They replace the constraint of zones.enabled, and may use templates.
   topologySpreadConstraints: []
@@ -47,7 +48,7 @@ data:
   storageClass: ""
   resources:
     requests: {cpu: 500m, memory: 1Gi}
-  # Further settings, such as INFLUXDB_DATA_INDEX_VERSION: tsi1.
+  # Further settings, such as INFLUXDB_DATA_CACHE_MAX_MEMORY_SIZE: 2g. They override files/influxdb.conf.
   env: {}
   podAnnotations: {}
   nodeSelector: {}
@@ -69,10 +70,15 @@ data:
   stopDelaySeconds: 10
 
 gateway:
-  # Runs influxd-gateway from meta.image in each data pod, so that spread databases give right answers. See docs/gateway.md.
-  enabled: false
+  # Runs influxd-gateway from meta.image in each data pod, because a query can otherwise lack points. See docs/gateway.md.
+  enabled: true
   resources:
     requests: {cpu: 50m, memory: 128Mi}
+
+# All other containers of the data pods, and the Jobs, including the backup.
+helpers:
+  resources:
+    requests: {cpu: 10m, memory: 32Mi}
 
 # What `helm upgrade` does when meta.replicas or data.replicas changes.
 scaling:
@@ -82,7 +88,10 @@ scaling:
   rebalance: false
 
 tls:
-  # A Secret with tls.crt, tls.key and ca.crt. It turns on TLS on every port.
+  # true or false. Unset: a new release gets TLS on every port, and a running one keeps what it has.
+  enabled: null
+  # A Secret with tls.crt, tls.key and ca.crt, which turns on TLS. Empty: a running release keeps its Secret, and
+  # otherwise the chart generates one.
   secretName: ""
 
 zones:
@@ -91,7 +100,7 @@ zones:
   nodeLabel: topology.kubernetes.io/zone
 
 backup:
-  enabled: false
+  enabled: true
   schedule: 0 2 * * *
   keep: 7
   storage: 50Gi

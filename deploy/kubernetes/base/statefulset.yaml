@@ -47,7 +47,10 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
             - {name: INFLUXDB_HOSTNAME, value: $(POD_NAME).meta.$(POD_NAMESPACE).svc}
-            - {name: INFLUXDB_META_JOIN, value: "meta.$(POD_NAMESPACE).svc:8091"}
+            # Not the headless Service: it omits a pod without an address, so the others could found a second cluster.
+            - name: INFLUXDB_META_JOIN
+              value: "meta-0.meta.$(POD_NAMESPACE).svc:8091,meta-1.meta.$(POD_NAMESPACE).svc:8091,\
+                meta-2.meta.$(POD_NAMESPACE).svc:8091"
             - {name: INFLUXDB_META_DIR, value: /var/lib/influxdb/meta}
             - {name: INFLUXDB_META_AUTH_ENABLED, value: "true"}
             - name: INFLUXDB_META_INTERNAL_SHARED_SECRET

@@ -36,16 +36,20 @@
 {{ include "almanac.fromSecret" (list . "INFLUXD_CTL_SECRET" "internal-shared-secret") }}
 - {name: INFLUXD_CTL_AUTH_TYPE, value: jwt}
 - {name: NO_PROXY, value: "*"}
-{{- if .Values.tls.secretName }}
+{{- if include "almanac.tls" . }}
 - {name: INFLUXD_CTL_BIND_TLS, value: "true"}
 - {name: SSL_CERT_FILE, value: /run/tls/ca.crt}
 {{- end }}
 {{- end }}
 
+{{/* `helm upgrade --reuse-values` does not supply the default. */}}
+{{- define "almanac.helperResources" -}}
+resources: {{ (.Values.helpers).resources | default (dict "requests" (dict "cpu" "10m" "memory" "32Mi")) | toJson }}
+{{- end }}
+
 {{/* Follows almanac.container, if that runs influxd-ctl against the ready meta servers. It ends within env. */}}
 {{- define "almanac.tool" -}}
-resources:
-  requests: {cpu: 10m, memory: 32Mi}
+{{ include "almanac.helperResources" . }}
 env:
   {{- include "almanac.toolEnv" . | nindent 2 }}
   - {name: INFLUXD_CTL_BIND, value: "{{ .Release.Name }}-meta-api.{{ .Release.Namespace }}.svc:8091"}
@@ -126,20 +130,12 @@ spec:
       {{- end }}
     spec:
       {{- include "almanac.pod" (list $root $values) | nindent 6 }}
-      {{- $affinity := $values.affinity | default dict }}
+      {{- $affinity := deepCopy ($values.affinity | default dict) }}
+      {{- if not (hasKey $affinity "podAntiAffinity") }}
+      {{- $_ := set $affinity "podAntiAffinity" (include "almanac.antiAffinity" . | fromJson) }}
+      {{- end }}
       affinity:
-        {{- with $affinity }}
-        {{- tpl (toYaml .) $root | nindent 8 }}
-        {{- end }}
-        {{- if not (hasKey $affinity "podAntiAffinity") }}
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: {{ $labels }}
-        {{- end }}
+        {{- tpl (toYaml $affinity) $root | nindent 8 }}
       {{- if $values.topologySpreadConstraints }}
       topologySpreadConstraints:
         {{- tpl (toYaml $values.topologySpreadConstraints) $root | nindent 8 }}
@@ -162,20 +158,7 @@ storageClassName: {{ quote . }}
 {{- end }}
 {{- end }}
 
-{{- define "almanac.tlsMount" -}}
-{{- if .Values.tls.secretName -}}
-- {name: tls, mountPath: /run/tls, readOnly: true}
-{{- end }}
-{{- end }}
-
-{{- define "almanac.tlsVolume" -}}
-{{- with .Values.tls.secretName -}}
-- name: tls
-  secret: {secretName: {{ quote . }}, defaultMode: 0440}
-{{- end }}
-{{- end }}
-
 {{/* Takes (list $ PATH). */}}
 {{- define "almanac.httpGet" -}}
-httpGet: {path: {{ last . }}, port: http{{ if (first .).Values.tls.secretName }}, scheme: HTTPS{{ end }}}
+httpGet: {path: {{ last . }}, port: http{{ if include "almanac.tls" (first .) }}, scheme: HTTPS{{ end }}}
 {{- end }}

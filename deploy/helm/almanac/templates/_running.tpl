@@ -1,6 +1,48 @@
 {{- /* Copyright The Almanac Authors. SPDX-License-Identifier: Apache-2.0 */ -}}
 {{/* Compares the values with the release that runs. `helm template` sees no cluster, and so finds no difference. */}}
 
+{{/* The spec of the part's pods before this upgrade, as JSON; {} if there is none. Takes (list $ PART). */}}
+{{- define "almanac.runningPod" -}}
+{{- $release := (first .).Release }}
+{{- $name := print $release.Name "-" (last .) }}
+{{- $spec := dict }}
+{{- if $release.IsUpgrade }}
+{{- with lookup "apps/v1" "StatefulSet" $release.Namespace $name }}
+{{- $spec = .spec.template.spec }}
+{{- else }}
+{{- /* The pods outlive their StatefulSet while its volumes are enlarged. */}}
+{{- $spec = (lookup "v1" "Pod" $release.Namespace (print $name "-0")).spec | default dict }}
+{{- end }}
+{{- end }}
+{{- toJson $spec }}
+{{- end }}
+
+{{/* As JSON: {} if nothing runs, or else the secretName of its TLS, which is empty without TLS. */}}
+{{- define "almanac.runningTls" -}}
+{{- $found := dict }}
+{{- with include "almanac.runningPod" (list . "meta") | fromJson | default (include "almanac.runningPod" (list . "data") | fromJson) }}
+{{- $found = dict "secretName" "" }}
+{{- range .volumes }}
+{{- if eq .name "tls" }}{{ $found = .secret }}{{ end }}
+{{- end }}
+{{- end }}
+{{- toJson $found }}
+{{- end }}
+
+{{/* The podAntiAffinity of a part whose values name none, as JSON. Takes (list $ PART). */}}
+{{- define "almanac.antiAffinity" -}}
+{{- $root := first . }}
+{{- with include "almanac.runningPod" . | fromJson }}
+{{- dig "affinity" "podAntiAffinity" dict . | toJson }}
+{{- else }}
+{{- /* A part that was stopped for an upgrade follows the other one. */}}
+{{- $other := include "almanac.runningPod" (list $root (eq (last .) "meta" | ternary "data" "meta")) | fromJson }}
+{{- $isStrict := or (not $other) (dig "affinity" "podAntiAffinity" "requiredDuringSchedulingIgnoredDuringExecution" list $other) }}
+{{- $file := empty $isStrict | ternary "values-trial.yaml" "values-production.yaml" }}
+{{- $root.Files.Get $file | fromYaml | dig (last .) "affinity" "podAntiAffinity" dict | toJson }}
+{{- end }}
+{{- end }}
+
 {{/* How many pods the part has before this upgrade. Takes (list $ PART). */}}
 {{- define "almanac.running" -}}
 {{- $root := first . }}
@@ -10,7 +52,6 @@
 {{- with lookup "apps/v1" "StatefulSet" $root.Release.Namespace $name }}
 {{- $count = .spec.replicas }}
 {{- else }}
-{{- /* The pods outlive their StatefulSet while its volumes are enlarged. */}}
 {{- $pods := 0 }}
 {{- range (lookup "v1" "Pod" $root.Release.Namespace "").items }}
 {{- if regexMatch (print "^" $name "-[0-9]+$") .metadata.name }}

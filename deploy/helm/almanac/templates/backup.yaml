@@ -46,17 +46,22 @@ spec:
                 - secretRef: {name: {{ required "backup.s3.url needs backup.s3.secretName" .Values.backup.s3.secretName | quote }}}
               {{- end }}
               command:
+                - /bin/bash
+                - /run/setup/account.sh
+                - tool
                 - /usr/bin/influxd-ctl
                 - backup
                 - -keep={{ int .Values.backup.keep }}
-                {{- if .Values.tls.secretName }}
+                {{- if include "almanac.tls" . }}
                 - -data-tls
                 {{- end }}
                 - {{ $bucket | default "/backups/cluster" | quote }}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
+                - {name: setup, mountPath: /run/setup, readOnly: true}
                 {{- include "almanac.tlsMount" . | nindent 16 }}
           volumes:
+            - {name: setup, configMap: {name: {{ .Release.Name }}-setup}}
             {{- if $bucket }}
             - {name: backups, emptyDir: {}}
             {{- else }}

@@ -4,17 +4,11 @@
   "HOME" "/var/lib/influxdb"
   "NO_PROXY" "*"
   "INFLUXDB_HOSTNAME" $host
-  "INFLUXDB_REPORTING_DISABLED" "true"
   "INFLUXDB_META_DIR" "/var/lib/influxdb/meta"
   "INFLUXDB_DATA_DIR" "/var/lib/influxdb/data"
   "INFLUXDB_DATA_WAL_DIR" "/var/lib/influxdb/wal"
-  "INFLUXDB_HINTED_HANDOFF_DIR" "/var/lib/influxdb/hh"
-  "INFLUXDB_HINTED_HANDOFF_RETRY_MAX_INTERVAL" "1s"
-  "INFLUXDB_COORDINATOR_POOL_MAX_IDLE_TIME" "2s"
-  "INFLUXDB_META_META_AUTH_ENABLED" "true"
-  "INFLUXDB_HTTP_AUTH_ENABLED" "true"
-  "INFLUXDB_HTTP_PPROF_ENABLED" "false" }}
-{{- if .Values.tls.secretName }}
+  "INFLUXDB_HINTED_HANDOFF_DIR" "/var/lib/influxdb/hh" }}
+{{- if include "almanac.tls" . }}
 {{- $env = merge $env (dict "SSL_CERT_FILE" "/run/tls/ca.crt" "INFLUXDB_META_META_TLS_ENABLED" "true") }}
 {{- range list "INFLUXDB_HTTP_HTTPS_" "INFLUXDB_COORDINATOR_HTTPS_" }}
 {{- $env = merge $env (dict
@@ -39,11 +33,23 @@
         - name: tools
           {{- include "almanac.container" $ours | nindent 10 }}
           command: [/bin/bash, /run/setup/start.sh, supply, /run/tools]
-          resources:
-            requests: {cpu: 10m, memory: 32Mi}
+          {{- include "almanac.helperResources" . | nindent 10 }}
           volumeMounts:
             - {name: setup, mountPath: /run/setup, readOnly: true}
             - {name: tools, mountPath: /run/tools}
+        # Chooses the node's index type. The first time, it also waits for the user that reads the node's statistics.
+        - name: prepare
+          {{- include "almanac.container" $ours | nindent 10 }}
+          {{- include "almanac.tool" . | nindent 10 }}
+            {{- with (.Values.data.env).INFLUXDB_DATA_INDEX_VERSION }}
+            - {name: INFLUXDB_DATA_INDEX_VERSION, value: {{ quote . }}}
+            {{- end }}
+          command: [/bin/bash, /run/setup/setup.sh, prepare]
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/influxdb}
+            - {name: setup, mountPath: /run/setup, readOnly: true}
+            - {name: tools, mountPath: /run/tools}
+            {{- include "almanac.tlsMount" . | nindent 12 }}
       {{- if $gateway.enabled }}
         # A data node advertises the name that it binds. For the node alone, this file maps that name to loopback, which
         # leaves port 8088 of the pod's address to the gateway.
@@ -52,8 +58,7 @@
           command: [/bin/sh, -ec, '{ echo "127.0.0.1 $0"; cat /etc/hosts; } >/run/hosts/hosts', "{{ $host }}"]
           env:
             {{- include "almanac.podNames" . | nindent 12 }}
-          resources:
-            requests: {cpu: 10m, memory: 32Mi}
+          {{- include "almanac.helperResources" . | nindent 10 }}
           volumeMounts:
             - {name: hosts, mountPath: /run/hosts}
       {{- end }}
@@ -68,8 +73,7 @@
             - name: NODE_NAME
               valueFrom:
                 fieldRef: {fieldPath: spec.nodeName}
-          resources:
-            requests: {cpu: 10m, memory: 32Mi}
+          {{- include "almanac.helperResources" . | nindent 10 }}
           volumeMounts:
             - {name: setup, mountPath: /run/setup, readOnly: true}
             - {name: api, mountPath: /run/api, readOnly: true}
@@ -80,7 +84,7 @@
           {{- include "almanac.container" .Values.data | nindent 10 }}
           # The script removes the files that a power cut has left empty. An init container would miss a restart.
           command: [/run/tools/ld.so, --library-path, /run/tools, /run/tools/bash, /run/setup/start.sh, run, /run/tools,
-                    /usr/bin/influxd, run, -config, /dev/null]
+                    /usr/bin/influxd, run, -config, /run/setup/influxdb.conf]
           # To open a repaired index, the node deletes a nonexistent file here, which fails on a read-only file system.
           workingDir: /tmp
           env:
@@ -109,7 +113,7 @@
             - {name: hosts, mountPath: /etc/hosts, subPath: hosts, readOnly: true}
         - name: gateway
           {{- include "almanac.container" $ours | nindent 10 }}
-          command: [/usr/bin/influxd-gateway, run, -config, /dev/null]
+          command: [/usr/bin/influxd-gateway, run, -config, /run/setup/influxdb.conf]
           args: [-listen, "[$(POD_IP)]:8088", -node, "127.0.0.1:8088", -metrics, ":8090"]
           env:
             - name: INFLUXD_GATEWAY_META_SERVERS
@@ -138,6 +142,7 @@
           resources: {{ dig "resources" (dict "requests" (dict "cpu" "50m" "memory" "128Mi")) $gateway | toJson }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/influxdb, readOnly: true}
+            - {name: setup, mountPath: /run/setup, readOnly: true}
             {{- include "almanac.tlsMount" . | nindent 12 }}
         {{- end }}
         # Adds the data node to the cluster. The pod is ready only while the node is a member and fit for clients.
@@ -147,7 +152,7 @@
             {{- include "almanac.podNames" . | nindent 12 }}
             - {name: NODE_ADDRESS, value: "{{ $host }}:8088"}
             - name: READY_URL
-              value: http{{ if .Values.tls.secretName }}s{{ end }}://$(INFLUXD_CTL_BIND)/data-ready?node=$(NODE_ADDRESS)
+              value: http{{ if include "almanac.tls" . }}s{{ end }}://$(INFLUXD_CTL_BIND)/data-ready?node=$(NODE_ADDRESS)
           command: [/bin/bash, /run/setup/setup.sh, join]
           readinessProbe:
             exec: {command: [/bin/bash, /run/setup/setup.sh, joined]}
@@ -158,6 +163,7 @@
           volumeMounts:
             - {name: data, mountPath: /var/lib/influxdb}
             - {name: setup, mountPath: /run/setup, readOnly: true}
+            - {name: tools, mountPath: /run/tools, readOnly: true}
             {{- if .Values.zones.enabled }}
             - {name: zone, mountPath: /run/zone, readOnly: true}
             {{- end }}

@@ -1,13 +1,14 @@
 {{- /* Copyright The Almanac Authors. SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- $env := dict
   "INFLUXDB_HOSTNAME" (print "$(POD_NAME)." .Release.Name "-meta.$(POD_NAMESPACE).svc")
-  "INFLUXDB_META_JOIN" (print .Release.Name "-meta.$(POD_NAMESPACE).svc:8091")
   "INFLUXDB_META_DIR" "/var/lib/influxdb/meta"
   "INFLUXDB_META_AUTH_ENABLED" "true"
   "INFLUXDB_META_NEW_USER_RIGHTS" "none"
   "INFLUXDB_SHARDS_AUTO_REFILL" "true"
-  "INFLUXDB_META_ALLOW_INSECURE" (empty .Values.tls.secretName) }}
-{{- if .Values.tls.secretName }}
+  "INFLUXD_CTL_DATA_USER" "almanac"
+  "INFLUXD_CTL_DATA_PWD_FILE" "/dev/shm/almanac-password"
+  "INFLUXDB_META_ALLOW_INSECURE" (empty (include "almanac.tls" .)) }}
+{{- if include "almanac.tls" . }}
 {{- $env = merge $env (dict
   "INFLUXDB_META_HTTPS_ENABLED" "true"
   "INFLUXDB_META_HTTPS_CERTIFICATE" "/run/tls/tls.crt"
@@ -22,11 +23,18 @@
       containers:
         - name: meta
           {{- include "almanac.container" .Values.meta | nindent 10 }}
-          command: [/usr/bin/influxd-meta, run, -config, /dev/null]
+          # The script sets debug-user, and writes the password file for `kubectl exec ... influxd-ctl`.
+          command: [/bin/bash, /run/setup/account.sh, serve, /usr/bin/influxd-meta, run, -config, /dev/null]
           env:
             {{- include "almanac.podNames" . | nindent 12 }}
             {{- include "almanac.toolEnv" . | nindent 12 }}
             {{- include "almanac.fromSecret" (list . "INFLUXDB_META_INTERNAL_SHARED_SECRET" "internal-shared-secret") | nindent 12 }}
+            {{- if not (hasKey (.Values.meta.env | default dict) "INFLUXDB_META_JOIN") }}
+            # Not the headless Service: it omits a pod without an address, so the others could found a second cluster.
+            - name: INFLUXDB_META_JOIN
+              valueFrom:
+                configMapKeyRef: {name: {{ .Release.Name }}-setup, key: meta-servers}
+            {{- end }}
             # Present only while the secret is being changed.
             - name: INFLUXDB_META_PREVIOUS_SHARED_SECRETS
               valueFrom:
@@ -54,8 +62,8 @@
           resources: {{ toJson .Values.meta.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/influxdb/meta}
+            - {name: setup, mountPath: /run/setup, readOnly: true}
             {{- include "almanac.tlsMount" . | nindent 12 }}
-      {{- with include "almanac.tlsVolume" . }}
       volumes:
-        {{- . | nindent 8 }}
-      {{- end }}
+        - {name: setup, configMap: {name: {{ .Release.Name }}-setup}}
+        {{- include "almanac.tlsVolume" . | nindent 8 }}

@@ -14,7 +14,7 @@ spec:
       basicAuth:
         username: {name: {{ include "almanac.secret" . }}, key: metrics-user}
         password: {name: {{ include "almanac.secret" . }}, key: metrics-password}
-      {{- with .Values.tls.secretName }}
+      {{- with include "almanac.tls" . }}
       scheme: https
       tlsConfig:
         serverName: {{ $.Release.Name }}-meta.{{ $.Release.Namespace }}.svc

@@ -3,7 +3,7 @@
 {{- $name := print $.Release.Name "-" $part }}
 {{- $labels := include "almanac.labels" (list $ $part) }}
 ---
-# Gives each pod a stable name, and resolves to all pods so that they find each other.
+# Gives each pod a stable name.
 apiVersion: v1
 kind: Service
 metadata:

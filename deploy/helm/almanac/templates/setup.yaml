@@ -2,6 +2,9 @@
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" .Release.Name) }}
 {{- fail "the release's name becomes part of host names: use at most 40 characters of a-z, 0-9 and -, and begin with a letter" }}
 {{- end }}
+{{- if eq .Values.adminUser "almanac" }}
+{{- fail "the chart sets the password of the user almanac: create another admin for yourself, and set adminUser to its name" }}
+{{- end }}
 {{- $labels := include "almanac.labels" (list . "setup") }}
 {{- if not .Values.existingSecret }}
 {{- $stored := dig "data" dict (lookup "v1" "Secret" .Release.Namespace (print .Release.Name "-secrets")) }}
@@ -29,14 +32,11 @@ data:
   {{- range until (int .Values.meta.replicas) }}
   {{- $servers = append $servers (printf "%s-meta-%d.%s-meta.%s.svc:8091" $.Release.Name . $.Release.Name $.Release.Namespace) }}
   {{- end }}
-  # For the gateways. It is not in their pods' template, so that a change of meta.replicas restarts no data node.
+  # It is not in the pods' templates, so that a change of meta.replicas restarts no pod.
   meta-servers: {{ join "," $servers | quote }}
-  repair.sh: |
-    {{- .Files.Get "files/repair.sh" | nindent 4 }}
-  start.sh: |
-    {{- .Files.Get "files/start.sh" | nindent 4 }}
-  setup.sh: |
-    {{- .Files.Get "files/setup.sh" | nindent 4 }}
+  # The next chart checks the servers' versions if it finds another one here.
+  chart-version: {{ .Chart.Version | quote }}
+  {{- (.Files.Glob "files/{account.sh,index.sh,influxdb.conf,repair.sh,setup.sh,start.sh}").AsConfig | nindent 2 }}
 ---
 # Not a hook: `helm install --wait` runs hooks once the data nodes are ready, and they wait for the admin.
 apiVersion: batch/v1
