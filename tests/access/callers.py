@@ -75,6 +75,7 @@ class Port:
         connection = _socket_in(self.namespace, socket.AF_INET6 if ":" in self.address else socket.AF_INET)
         with contextlib.ExitStack() as on_failure:
             on_failure.enter_context(connection).settimeout(seconds)
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             connection.connect((self.address, self.number))
             on_failure.pop_all()
         return connection

@@ -48,6 +48,8 @@ def try_described(findings, server, description, parameters):
                 statuses = REFUSED
             elif method == "GET" and path != "/lease":
                 statuses = (200, 307)
+            elif path == "/ui/sign-out":
+                statuses = (200,)  # It ends only tokens of the caller.
             else:
                 assert path in ("/execute", "/user", "/announce", "/lease"), f"try_changes() omits {method} {path}"
                 continue
