@@ -16,8 +16,10 @@ almanac_package_test(refusal_faults_test refusal_test.py TIER release TIMEOUT 18
 almanac_package_test(production_test production_test.py TIER release TIMEOUT 1200 LABELS real-nodes)
 almanac_package_test(rebuild_test rebuild_test.py TIER release TIMEOUT 1500 LABELS real-nodes)
 almanac_package_test(ansible_test ansible_test.py TIER release TIMEOUT 4800 LABELS real-nodes LOCK installer ARGS Life)
-# Its release is neither the first nor the last, so the release check does not build it.
-almanac_package_test(ansible_takeover_test ansible_test.py TIER all TIMEOUT 2400 LABELS real-nodes LOCK installer
+almanac_package_test(ansible_defaults_test ansible_defaults_test.py TIER release TIMEOUT 2400 LABELS real-nodes)
+almanac_package_test(ansible_upgrade_test ansible_test.py TIER release TIMEOUT 2400 LABELS real-nodes LOCK installer
+                     ARGS Upgrade)
+almanac_package_test(ansible_takeover_test ansible_test.py TIER release TIMEOUT 2400 LABELS real-nodes LOCK installer
                      ARGS TakeOver)
 almanac_package_test(ansible_used_hosts_test ansible_used_hosts_test.py TIER release TIMEOUT 3600 LABELS real-nodes LOCK installer)
 almanac_package_test(first_week_test first_week_test.py TIER release TIMEOUT 2400 LABELS real-nodes)

@@ -16,8 +16,6 @@ import time
 import unittest
 from pathlib import Path
 
-import yaml
-
 import nspawn
 import production_test as production
 from nspawn import pc, run
@@ -42,7 +40,7 @@ MINIMAL_SETUP = f"""{production.REQUIRED}
 for package in ansible-core curl openssl haproxy; do {nspawn.INSTALL} --download-only $package; done
 """
 UNITS = "influxd-meta influxdb influxd-gateway haproxy"
-TRUSTED = "almanac_trusted_networks"
+PROMETHEUS_PACKAGES = "prometheus prometheus-alertmanager apache2-utils"
 #: The exit status of systemd-nspawn when its host asks for a reboot.
 REBOOT = 133
 
@@ -58,9 +56,9 @@ def released_file(commit, path):
     return run("git", "-C", ROOT, "show", f"{commit}:{path}")
 
 
-def pack_released(commit, version, packages, folder, names=("meta", "ctl")):
+def pack_released(commit, version, packages, folder):
     """Makes packages of a release from this build's, with that release's programs, examples and units."""
-    for name in names:
+    for name in ("meta", "ctl", "gateway"):
         with tempfile.TemporaryDirectory() as work:
             tree = Path(work, "tree")
             run("dpkg-deb", "--raw-extract", *packages.glob(f"almanac-{name}_*.deb"), tree)
@@ -154,9 +152,18 @@ class SiteTest(unittest.TestCase):
         self.files = self.admin.root / "root/cluster"
 
     def supply_downloads(self):
-        self.admin.shell("mkdir -p /root/cluster/release; cp /packages/*.deb /root/cluster/release")
+        self.admin.shell("rm -rf /root/cluster/release; install -Dm644 -t /root/cluster/release /packages/*.deb")
         run(ROOT / "scripts/pack_collection", self.files / "release")
         shutil.copy(data_node.real_program().path, self.files / "influxd")
+        self.write_checksums()
+
+    def supply_the_last_release(self, version):
+        self.admin.shell("rm /root/cluster/release/*")
+        pack_released(released.LAST, version, self.admin.root / "packages", self.files / "release")
+        with tempfile.TemporaryDirectory() as source:
+            run("git", "-C", ROOT, "archive", "-o", f"{source}/all.tar", released.LAST)
+            run("tar", "-C", source, "-xf", f"{source}/all.tar")
+            run(f"{source}/scripts/pack_collection", self.files / "release")
         self.write_checksums()
 
     def write_checksums(self):
@@ -196,17 +203,15 @@ class SiteTest(unittest.TestCase):
         self.follow("Set up Prometheus", slice(1, None))
 
     def ask_prometheus(self, query):
-        done = self.admin.attempt(f"promtool query instant -o json http://127.0.0.1:9090 {shlex.quote(query)}")
-        return [float(each["value"][1]) for each in json.loads(done.stdout or "[]")]
+        """As Grafana does."""
+        done = self.admin.attempt('curl -fsS --user "grafana:$(cat /root/cluster/prometheus-web.secret)" '
+                                  f"127.0.0.1:9090/api/v1/query --data-urlencode query={shlex.quote(query)}")
+        return [float(each["value"][1]) for each in json.loads(done.stdout)["data"]["result"]] if done.stdout else []
 
     def write_inventory(self, meta, data, balancer, **variables):
-        """Keeps the trusted networks of the manual's inventory, unless the caller names others."""
-        file = self.files / "inventory.yml"
-        if file.exists() and (networks := yaml.safe_load(file.read_text())["all"]["vars"].get(TRUSTED)):
-            variables.setdefault(TRUSTED, networks)
         groups = {f"almanac_{name}": {"hosts": dict.fromkeys(hosts.split())}
                   for name, hosts in (("meta", meta), ("data", data), ("balancer", balancer))}
-        file.write_text(json.dumps({**groups, "all": {"vars": variables}}))
+        (self.files / "inventory.yml").write_text(json.dumps({**groups, "all": {"vars": variables}}))
 
     def start_play(self, playbook, *options):
         with open(self.admin.root / "root/play.log", "w") as log:

@@ -3,11 +3,12 @@
 """Runs the Ansible collection as docs/production.md says, on hosts with systemd and SSH, and with real data nodes."""
 import contextlib
 import re
-import ssl
 import subprocess
 import sys
+import time
 
 import ansible_kit as kit
+import port_kit as ports
 import production_test as production
 from ansible_kit import Traffic, repeating, run, shell_blocks, stopped
 
@@ -15,6 +16,8 @@ import released  # isort: skip
 
 THREE, FOUR, BALANCERS = "db1 db2 db3", "db1 db2 db3 db4", "db1 db2"
 SETTINGS = {"almanac_data_settings": {"http": {"flux-enabled": True}}}
+#: A request of Prometheus's remote read with one query, in Snappy's format.
+EMPTY_READ = b"\x04\x0c\x0a\x02\x10\x01"
 #: Replaces each certificate in the cluster's directory with one that was issued 250 days ago.
 AGE_CERTIFICATES = """PYTHONPATH=/root/.ansible/collections python3 -c '
 import datetime, pathlib
@@ -108,7 +111,8 @@ class Life(kit.SiteTest):
     def renew_certificates(self):
         """The first run is killed between two nodes that share a certificate, with one of them in maintenance."""
         def served():
-            return [ssl.get_server_certificate((name, port)) for name, port in listeners]
+            return [self.admin.shell(f"openssl s_client -connect {name}:{port} | openssl x509")
+                    for name, port in listeners]
         listeners = [("db1", 9086), ("db2", 9086), *((name, port) for name in THREE.split()
                                                      for port in (8086, 8088, 8091))]
         before, authority = served(), (self.files / "authority.pem").read_text()
@@ -198,10 +202,93 @@ class Life(kit.SiteTest):
         self.assertEqual(self.play(), ["db2: started the data node with influxdb.conf"])
 
 
-class TakeOver(kit.SiteTest):
+class FromTheLastRelease(kit.SiteTest):
+    """The clusters have the index type inmem, which is not that of the examples."""
+
+    def assert_upgraded(self, metas, datas):
+        for name in metas:
+            self.hosts[name].shell("dpkg-deb --fsys-tarfile /packages/almanac-meta_*.deb | "
+                                   "tar -xO ./usr/bin/influxd-meta | "
+                                   "cmp - /proc/$(systemctl show --value -p MainPID influxd-meta)/exe")
+        self.assert_gateways(*datas)
+        for name in datas:
+            self.assertFalse(ports.is_open(name))
+            self.assertEqual(self.client("telegraf").post(name, "/api/v1/prom/read", EMPTY_READ, db="telegraf")[0], 403)
+        self.admin.shell("systemctl start influxd-backup.service")
+
+    def assert_deletes_in_the_next_shard_group(self, datas):
+        admin, now = self.client("admin"), int(time.time())
+        admin.query(f"CREATE RETENTION POLICY everywhere ON telegraf DURATION 0s REPLICATION {len(datas)}", datas[0])
+        for policy in ("autogen", "everywhere"):
+            admin.write([f"doomed v=1i {now + 2 * 86400}"], datas[0], db="telegraf", rp=policy)
+        self.assertTrue(admin.query("SELECT * FROM telegraf..doomed", datas[0]))
+        self.assertNotIn("error", admin.post(datas[0], "/query", db="telegraf", q="DELETE FROM doomed")[1])
+        for name in datas:
+            self.assertEqual(admin.query("SELECT * FROM telegraf..doomed, telegraf.everywhere.doomed", name), [])
+            self.assertEqual(self.hosts[name].shell("find /var/lib/influxdb/data/telegraf/{everywhere/*,} -name index "
+                                                    "-type d"), "")
+
+
+class Upgrade(FromTheLastRelease):
+    def test_a_cluster_is_upgraded_under_writes(self):
+        """It has the rules of that release for port 8088. The cluster of TakeOver has none."""
+        self.boot(self.enterContext(contextlib.ExitStack()), FOUR.split(), admin="db1")
+        self.supply_downloads()
+        self.supply_the_last_release("0.11.0")
+        self.follow("Steps", slice(1))
+        self.write_inventory(THREE, THREE, BALANCERS, almanac_data_settings={"data": {"index-version": "inmem"}},
+                             almanac_trusted_networks=["10.99.0.0/24"])
+        self.play()
+        self.assertTrue(ports.is_open("db3"))
+        self.supply_downloads()
+        self.follow("Steps", slice(1))
+        traffic = Traffic(self.admin, BALANCERS.split(), 9086, "reader")
+        with repeating(traffic.count_and_write, 0.5):
+            for stage in (self.refuse_mistakes, self.upgrade, self.add_and_retire_a_host):
+                stage()
+                print(f"{time.strftime('%T')} {stage.__name__}: {traffic.written} writes and counts", file=sys.stderr)
+        self.follow_the_steps_for_an_older_release()
+        traffic.count_and_write()
+
+    def pretend_an_older_release(self, name):
+        self.hosts[name].shell("sed -i '/^Package: almanac-meta$/,/^$/ s/^Version: .*/Version: 0.10.0/' "
+                               "/var/lib/dpkg/status")
+
+    def refuse_mistakes(self):
+        self.write_inventory(THREE, THREE, BALANCERS, almanac_data_settings={"data": {"index-version": "tsi1"}})
+        with self.unchanged():
+            self.play(failure="its shards have the index type inmem")
+
+    def upgrade(self):
+        self.write_inventory(THREE, THREE, BALANCERS)
+        self.assertEqual([node[-4:] for node in stopped(self.play())], 3 * ["8091"] + 3 * ["8088"])
+        self.assert_upgraded(THREE.split(), THREE.split())
+
+    def add_and_retire_a_host(self):
+        self.assertFalse(ports.admits("db2", self.hosts["db4"]))
+        self.write_inventory(THREE, FOUR, BALANCERS)
+        self.assertEqual(stopped(self.play()), [])
+        self.assertEqual((ports.admits("db2", self.hosts["db4"]), ports.is_open("db4")), (True, False))
+        self.assert_deletes_in_the_next_shard_group(FOUR.split())
+        self.client("admin").query("DROP RETENTION POLICY everywhere ON telegraf", "db1")
+        self.play("retire", "-e", "almanac_retire=db4")
+        self.assertFalse(ports.admits("db2", self.hosts["db4"]))
+        self.write_inventory(THREE, THREE, BALANCERS)
+
+    def follow_the_steps_for_an_older_release(self):
+        self.pretend_an_older_release("db2")
+        with self.unchanged():
+            self.play(failure="db2 runs 0.10.0, but a rolling upgrade needs 0.11.0")
+        command = re.search("Stop them: (ansible .*')", self.output())[1]
+        self.admin.shell("LC_ALL=C.UTF-8 " + command.replace("INVENTORY", "/root/cluster/inventory.yml"))
+        self.assertEqual(stopped(self.play()), [])
+        self.assert_upgraded(THREE.split(), THREE.split())
+
+
+class TakeOver(FromTheLastRelease):
     GROUPS = ("meta1 meta2 meta3", "data1 data2", "lb")
 
-    def test_a_cluster_from_the_shell_steps_of_0_5_0_is_upgraded(self):
+    def test_a_cluster_from_the_shell_steps_is_upgraded(self):
         self.boot(self.enterContext(contextlib.ExitStack()), " ".join(self.GROUPS).split(), admin="meta1")
         self.follow_the_old_steps()
         self.take_over()
@@ -209,10 +296,11 @@ class TakeOver(kit.SiteTest):
     def follow_the_old_steps(self):
         self.supply_downloads()
         production.supply_telegraf(self.admin)
-        kit.pack_released(released.LEVEL_8, "0.5.0", self.files / "release", self.files)
+        kit.pack_released(released.LAST, "0.11.0", self.files / "release", self.files)
+        steps = shell_blocks.extract(kit.released_file(released.LAST, "docs/production_shell.md"), "Steps")
+        steps.insert(1, shell_blocks.Block(f"sed -i /index-version/d {production.EXAMPLES}/influxdb.conf"))
         with shell_blocks.shell({}) as shell:
-            shell.run(shell_blocks.extract(kit.released_file(released.LEVEL_8, "docs/production.md"), "Steps"),
-                      timeout=900, prefix=self.admin.prefix())
+            shell.run(steps, timeout=900, prefix=self.admin.prefix())
         self.hosts["data2"].shell(r"sed -i 's/^\[data\]/&\nmax-values-per-tag = 0/' /etc/influxdb/influxdb.conf")
 
     def take_over(self):
@@ -229,12 +317,8 @@ class TakeOver(kit.SiteTest):
             self.assert_settled()
         print(f"{traffic.written} writes and counts", file=sys.stderr)
         self.assertTrue(kept == {file: file.read_text() for file in kept})
-        for name in production.METAS:
-            self.hosts[name].shell("dpkg-deb --fsys-tarfile /packages/almanac-meta_*.deb | "
-                                   "tar -xO ./usr/bin/influxd-meta | "
-                                   "cmp - /proc/$(systemctl show --value -p MainPID influxd-meta)/exe")
-        self.assert_gateways(*production.DATAS)
-        self.admin.shell("systemctl start influxd-backup.service")
+        self.assert_upgraded(production.METAS, production.DATAS)
+        self.assert_deletes_in_the_next_shard_group(production.DATAS)
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import ansible_kit as kit
 import nspawn
+import port_kit
 import production_test as production
 from ansible_kit import Traffic, pc, repeating, run, stopped
 
@@ -63,8 +64,7 @@ class UsedHosts(kit.SiteTest):
             (self.files / "host_vars").mkdir()
             (self.files / "host_vars/db1.yml").write_text("ansible_python_interpreter: /opt/python/bin/python3")
         self.follow("Steps", slice(1))
-        self.write_inventory(THREE, THREE, BALANCERS, almanac_certificate_names=["influx.test", MOVING_ADDRESS],
-                             almanac_trusted_networks=["10.99.0.0/24"])
+        self.write_inventory(THREE, THREE, BALANCERS, almanac_certificate_names=["influx.test", MOVING_ADDRESS])
 
     @contextlib.contextmanager
     def under_traffic(self):
@@ -173,6 +173,8 @@ class UsedHosts(kit.SiteTest):
         self.assertEqual("libc.so" in host.attempt("ldd /usr/bin/influxd-meta").stdout, not STATIC)
         self.assertIn("libc.so", self.hosts["db1"].shell("ldd /usr/bin/influxd-meta"))
         self.assert_gateways("db3")
+        self.assertFalse(port_kit.is_open("db3"))
+        self.assertNotIn("10.99.0.4 ", self.hosts["db1"].shell("nft list table inet almanac_firewall"))
 
     def reinstall_a_system(self):
         """Meanwhile the refilled node has the only running replica. The disk has lost its meta directory."""

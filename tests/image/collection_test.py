@@ -17,7 +17,8 @@ sys.path.insert(0, str(ROOT / "deploy/ansible"))
 
 from plugins.module_utils import balancer, common, configs, survey  # noqa: E402
 from plugins.module_utils.common import BALANCER_CONFIG, Failure  # noqa: E402
-from plugins.plugin_utils import accounts, backups, certificates, checks, release, rendering, site  # noqa: E402
+from plugins.plugin_utils import (accounts, backups, callers, certificates, checks, index_type, release,  # noqa: E402
+                                  rendering, site)
 from plugins.plugin_utils.cluster import Cluster  # noqa: E402
 
 NOW = datetime.datetime.now(datetime.timezone.utc).replace(tzinfo=None)
@@ -70,7 +71,7 @@ class Inventory(Case):
                                ({"meta": "d b", "almanac_tie_breaker": True,
                                  "almanac_meta_settings": {"meta": {"tie-breaker": False}}}, "must not set meta.tie"),
                                *(({"almanac_trusted_networks": each}, "must list networks")
-                                 for each in ([], None, "db1", "192.0.2.1/24", "192.0.2.0/24; drop", "fe80::1%x")),
+                                 for each in (None, "db1", "192.0.2.1/24", "192.0.2.0/24; drop", "fe80::1%x")),
                                *(({"almanac_floating_address": each}, "one IPv4 address")
                                  for each in ("192.0.2.1/24", "2001:db8::1", "db", "127.0.0.2")),
                                ({"almanac_floating_address": "192.0.2.1", "balancer": ""}, "needs hosts in"),
@@ -152,6 +153,11 @@ class Checks(Case):
             surveys = {host: {"members": each, "boot_id": host} for host, each in members.items()}
             self.assertIn(message, next(checks.membership_problems(self.site(meta="m n"), surveys)))
 
+    def test_only_servers_before_0_11_0_are_refused(self):
+        versions = {"a": "0.9.0", "b": "1.8.11-almanac0.10.0", "c": "0.11.0-1", "d": "1.0.0", "stopped": ""}
+        self.assertEqual(re.findall(r"(\w+) runs", next(checks.age_problems(versions))), ["a", "b"])
+        self.assertEqual(list(checks.age_problems({"c": "0.11.0"})), [])
+
     def test_a_restore_needs_empty_hosts_or_an_unfinished_rebuild(self):
         rebuilding = self.site(almanac_restore="/backups")
         self.assertIn("internal.secret is missing", next(checks.history_problems(rebuilding, is_new=True)))
@@ -170,13 +176,21 @@ class Exposure(Case):
         return {"interface": "eth0", "source": f"192.0.2.{number}", "holds": False, "is_configured": False,
                 "hardware": [f"mac{number}"], "claimants": [], "router_ids": [], **changes}
 
-    def test_each_address_of_a_caller_must_be_trusted(self):
-        callers = {"a": ["192.0.2.1"], "b": ["192.0.2.2", "2001:db8::2"]}
-        for networks, refused in (("192.0.2.0/24, 2001:db8::/64", []), (["192.0.2.0/24"], ["b"]),
-                                  ("192.0.2.2 ::/0", ["a"])):
-            problems = checks.shut_out_problems(self.site(almanac_trusted_networks=networks), callers)
-            self.assertEqual(re.findall(r"shut out (\w+)", " ".join(problems)), refused)
-        self.assertEqual(list(checks.shut_out_problems(self.site(), callers)), [])
+    def test_a_dynamic_address_in_the_network_of_the_cluster_must_be_trusted(self):
+        def advised(dynamic, trusted=()):
+            host = {"sources": ["192.0.2.1"], "dynamic": dynamic}
+            problems = callers.dynamic_problems(self.site(almanac_trusted_networks=list(trusted)), {"a": host})
+            return re.findall(r"add (\S+) to", " ".join(problems))
+        self.assertEqual([advised(["192.0.2.1/24"]), advised(["192.0.2.9/25"], ["192.0.2.1", "::/0"])],
+                         [["192.0.2.0/24"], ["192.0.2.0/25"]])
+        self.assertEqual([advised(["192.0.2.1/24"], ["192.0.2.1"]), advised(["2001:db8::1/64", "198.51.100.1/24"])],
+                         [[], []])
+
+    def test_an_address_that_can_pass_to_another_host_is_not_admitted(self):
+        host = {"addresses": ["192.0.2.1", self.ADDRESS, "2001:db8::1", "2001:db8::2"], "sources": ["169.254.0.1"],
+                "dynamic": ["2001:db8::2/64"]}
+        self.assertEqual(callers.lasting_addresses(self.site(almanac_floating_address=self.ADDRESS), host),
+                         {"192.0.2.1", "2001:db8::1", "169.254.0.1"})
 
     def test_only_our_keepalived_may_hold_the_address(self):
         def problems(claimants, **first):
@@ -198,10 +212,48 @@ class Exposure(Case):
         def warned(balancer="a b", **variables):
             return re.findall("WARNING: (Grafana|port)", " ".join(checks.exposure_warnings(
                 self.site(balancer=balancer, **variables))))
-        self.assertEqual(warned(), ["Grafana", "port"])
-        self.assertEqual(warned(almanac_floating_address=self.ADDRESS), ["port"])
-        self.assertEqual(warned("a", almanac_floating_address=self.ADDRESS), ["Grafana", "port"])
-        self.assertEqual(warned(almanac_failover_name="localhost", almanac_trusted_networks="192.0.2.0/24"), [])
+        self.assertEqual(warned(), ["Grafana"])
+        self.assertEqual(warned(almanac_floating_address=self.ADDRESS, almanac_firewall=False), ["port"])
+        self.assertEqual(warned("a", almanac_floating_address=self.ADDRESS), ["Grafana"])
+        self.assertEqual(warned(almanac_failover_name="localhost"), [])
+
+
+class IndexType(Case):
+    INMEM, TSI1 = "db/rp/1", "db/rp/2/index"
+    CONFIGURED = {"meta.meta-internal-shared-secret": "s"}
+
+    def surveyed(self, *hosts, **variables):
+        """Each host has the settings of its influxdb.conf, and the folders of its shards."""
+        found = {}
+        for number, (settings, *shards) in enumerate(hosts):
+            root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+            for shard in (*shards, "_almanac/rp/9"):
+                (root / shard).mkdir(parents=True)
+            disk = survey.data_disk(settings, dict.fromkeys(("meta.dir", "data.dir", "data.wal-dir"), str(root)))
+            found[f"d{number}"] = {"almanac_directory": str(self.folder), "surveyed": {"disk": disk}, **variables}
+        return site.Site(dict.fromkeys(("almanac_meta", "almanac_data"), list(found)), found)
+
+    def chosen(self, *hosts):
+        given = self.surveyed(*hosts)
+        index_type.remember(given)
+        return [rendering.settings(given, host, "data")[index_type.KEY] for host in given.hosts]
+
+    def test_only_a_new_cluster_gets_tsi1(self):
+        self.assertEqual(self.chosen([{}], [{}]), ["tsi1", "tsi1"])
+        self.assertEqual(self.chosen([{}], [self.CONFIGURED]), ["inmem", "inmem"])
+        self.assertEqual(self.chosen([{}], [{}]), ["inmem", "inmem"])
+
+    def test_shards_count_more_than_settings(self):
+        tsi1 = self.CONFIGURED | {index_type.KEY: "tsi1"}
+        self.assertEqual(self.chosen([tsi1], [{}], [{}, self.INMEM]), 3 * ["inmem"])
+        self.assertEqual(self.chosen([{}, self.INMEM], [{}, self.TSI1], [tsi1, self.INMEM, self.TSI1], [{}]),
+                         ["inmem", *3 * ["tsi1"]])
+
+    def test_the_inventory_may_not_add_a_second_type(self):
+        def problems(*host):
+            return " ".join(index_type.problems(self.surveyed(host, almanac_data_settings={index_type.KEY: "tsi1"})))
+        self.assertIn("have the index type inmem", problems(self.CONFIGURED, self.INMEM))
+        self.assertEqual([problems(self.CONFIGURED), problems(self.CONFIGURED, self.TSI1)], ["", ""])
 
 
 class Disks(Case):

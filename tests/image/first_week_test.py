@@ -6,18 +6,17 @@ import json
 import re
 import shutil
 import sys
-import tempfile
 import urllib.parse
 from pathlib import Path
 
 import ansible_kit as kit
+import port_kit
 import production_test as production
-from ansible_kit import ROOT, Traffic, pc, released, repeating, run
+from ansible_kit import ROOT, Traffic, pc, repeating
 
 PAGE = "routine_tasks.md"
 HOSTS = "db1 db2 db3"
-EARLIER = released.LAST
-SETUP = f"{kit.MINIMAL_SETUP}\n{kit.nspawn.INSTALL} --download-only prometheus prometheus-alertmanager"
+SETUP = f"{kit.MINIMAL_SETUP}\n{kit.nspawn.INSTALL} --download-only {kit.PROMETHEUS_PACKAGES}"
 
 
 class FirstWeek(kit.SiteTest):
@@ -106,21 +105,11 @@ class FirstWeek(kit.SiteTest):
         self.assertEqual(sum(row[1] for row in json.loads(body)["results"][0]["series"][0]["values"]),
                          self.traffic.written)
 
-    def supply_the_earlier_release(self):
-        """Its version is made up, because a build between releases has the number of the last one."""
-        self.admin.shell("rm /root/cluster/release/*")
-        kit.pack_released(EARLIER, "0.0.1", self.admin.root / "packages", self.files / "release",
-                          ("meta", "ctl", "gateway"))
-        with tempfile.TemporaryDirectory() as source:
-            run("git", "-C", ROOT, "archive", "-o", f"{source}/all.tar", EARLIER)
-            run("tar", "-C", source, "-xf", f"{source}/all.tar")
-            run(f"{source}/scripts/pack_collection", self.files / "release")
-        self.write_checksums()
-
     def roll_back(self):
-        self.supply_the_earlier_release()
+        """The earlier version is made up, because a build between releases has the number of the last one."""
+        self.supply_the_last_release("0.0.1")
         self.follow("Steps", slice(1))
-        self.admin.shell("sed -i '/^all:/,$d' /root/cluster/inventory.yml")  # The variables that it does not know.
+        self.write_inventory(HOSTS, HOSTS, "db1 db2", almanac_trusted_networks=["10.99.0.0/29"])
         pc.wait_for("the status is OK", lambda: not self.admin.attempt("influxd-ctl status").returncode, 180, 2)
         self.assertRegex(self.follow("Roll back an upgrade", page=PAGE), '"OK')
         self.assertEqual((self.members(), self.ask("placement")["default"]), ([HOSTS, HOSTS], "together"))
@@ -132,6 +121,7 @@ class FirstWeek(kit.SiteTest):
             self.assertEqual(earlier, self.hosts[name].shell(
                 "sha256sum </proc/$(systemctl show --value -p MainPID influxd-meta)/exe"))
             self.hosts[name].shell("systemctl is-active influxd-gateway")
+            self.assertFalse(port_kit.is_open(name))
 
     def uninstall(self):
         """Installs this build's packages first, because their removal is the subject."""

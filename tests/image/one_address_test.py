@@ -24,11 +24,9 @@ from outage_test import failed, longest
 #: The first three are in the places that outage_test.unplugged expects.
 NAMES, THREE, BALANCERS = ("admin", "db1", "db2", "db3"), "db1 db2 db3", ("db1", "db2")
 ADDRESS, PORT = "10.99.0.100", 9086
-#: The four hosts, but not this process, which has the bridge's address.
-TRUSTED = "10.99.0.0/29"
 PROMISED_SECONDS = 3
 SETUP = f"""{kit.MINIMAL_SETUP}
-{kit.nspawn.INSTALL} --download-only keepalived prometheus prometheus-alertmanager
+{kit.nspawn.INSTALL} --download-only keepalived {kit.PROMETHEUS_PACKAGES}
 """
 #: Other users of keepalived, with their router ids and addresses. The load balancer db2 has the id that the playbook
 #: would choose first, and db3 has the one that it then chooses.
@@ -115,13 +113,10 @@ class OneAddress(kit.SiteTest):
     def refuse_mistakes(self):
         pc.wait_for("the others have their addresses", self.others_have_their_addresses, 30, 0.5)
         with self.unchanged():
-            self.play("site", "-e", f"almanac_trusted_networks=10.99.0.2/31 "
-                      f"almanac_floating_address={network.BRIDGE_ADDRESS}", failure="hardware address .* already uses")
-        for caller in ("db3", "the admin host"):
-            self.assert_printed(f"would shut out {caller},")
+            self.play("site", "-e", f"almanac_floating_address={network.BRIDGE_ADDRESS}",
+                      failure="hardware address .* already uses")
 
     def install(self):
-        self.admin.shell(f"sed -i 's|10.99.0.0/24|{TRUSTED}|' /root/cluster/inventory.yml")
         other = "systemctl show -p InvocationID keepalived; cat /etc/keepalived/*; nft list table inet other"
         before = self.hosts["db2"].shell(other)
         output = self.follow("A floating address")
@@ -275,21 +270,19 @@ class OneAddress(kit.SiteTest):
             self.play()
             self.assert_printed("WARNING: Grafana has no fail-over")
             self.write_inventory(rest, rest, f"admin {holder}", almanac_floating_address=ADDRESS,
-                                 almanac_trusted_networks=[TRUSTED, network.BRIDGE_ADDRESS])
+                                 almanac_trusted_networks=[network.BRIDGE_ADDRESS])
             self.play()
         self.assertEqual((failed(requests), self.holders(), accepts("db3", 8088)), ([], [holder], True))
 
     def balance_on_grafanas_host(self):
-        """Without the two other variables, the address and the firewall go."""
+        """Without the two other variables, the address and the trust in this process go."""
         rest, other = THREE.replace(self.retired, ""), self.holder()
-        (self.files / "inventory.yml").unlink()
         self.write_inventory(rest, rest, f"{other} admin", almanac_failover_name="localhost")
         self.play()
         self.assert_printed(f"Grafana: https://localhost:{PORT}")
-        self.assert_printed("WARNING: port 8088")
         self.assertNotIn("has no fail-over", self.output())
         self.assertEqual(self.holders(), [])
-        self.assertNotIn("almanac_firewall", self.hosts["db3"].shell("nft list tables"))
+        self.assert_refused("db3")
         with outage.unplugged(other):
             pc.wait_for("Grafana gets an answer", lambda: '"values"' in self.admin.attempt(
                 f'{production.CURL} --max-time 5 --user "reader:$(cat reader.secret)" --get '

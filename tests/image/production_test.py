@@ -192,6 +192,22 @@ class Production(unittest.TestCase):
         self.close_port()
         self.assertEqual([*map(ports.is_open, DATAS), ports.admits("data1", self.hosts[BALANCER])], 3 * [False])
 
+    def test_close_port_runs_on_a_data_host_as_in_a_migration(self):
+        self.admin.shell(f"scp -r {EXAMPLES}/firewall data1:; influxd-ctl show | ssh data1 firewall/close-port")
+        self.assertEqual([ports.admits("data1", self.hosts[name]) for name in ("data2", "meta3", BALANCER)],
+                         [True, True, False])
+        self.close_port()
+
+    def test_close_port_admits_a_member_that_is_down(self):
+        server = self.hosts["meta3"]
+        server.shell("systemctl stop ssh")
+        self.close_port("cannot reach meta3 by SSH; no rule has changed")
+        server.shell("systemctl stop influxd-meta")
+        self.assertIn("meta3 is down", self.close_port())
+        server.shell("systemctl start ssh influxd-meta")
+        self.assertTrue(ports.admits("data1", server))
+        self.wait_for_ok()
+
     def test_a_node_needs_the_rules_only_to_start(self):
         host, show = self.hosts["data2"], "systemctl show -p InvocationID -p ActiveState influxdb influxd-gateway"
         before = host.shell(show)
@@ -224,6 +240,13 @@ class Production(unittest.TestCase):
             host.shell("systemctl stop nftables; nft -f /etc/nftables.conf; PATH=$PATH:/usr/local/sbin\n"
                        + "almanac-firewall remove" * has_firewall)
         self.close_port()
+        host.shell('nft list ruleset >/etc/nftables.conf; echo "$REFUSAL" >>/etc/nftables.conf\n'
+                   "nft delete table inet own; systemctl enable nftables; systemctl stop influxdb",
+                   {"REFUSAL": refusal})
+        host.power_on().wait_booted()
+        self.wait_for_ok()
+        self.assertEqual((host.shell("nft list table inet own"), ports.is_open("data1")), (own, False))
+        self.assertNotIn("ordering cycle", host.shell("journalctl --boot"))
 
     def test_no_secret_is_printed_logged_or_readable_by_other_users(self):
         secrets = self.admin.shell("cat /root/cluster/*.secret").split()

@@ -47,3 +47,13 @@
     - name: Stop its services, and delete their secrets
       almanac.cluster.host:
         step: retire
+
+- name: Shut the host out
+  hosts: almanac_data
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Close port 8088 to its addresses
+      almanac.cluster.firewall:
+        step: forget
+      when: surveyed.admitted is not none

@@ -14,10 +14,20 @@
   any_errors_fatal: true
   check_mode: false
   tasks:
-    - name: Update the trusted networks, which may have to admit a new host
-      almanac.cluster.host:
-        step: guard_port
-      when: surveyed.has_firewall and not ansible_check_mode
+    - name: Check that no host has a dynamic address
+      almanac.cluster.firewall:
+        step: check_addresses
+      run_once: true
+
+    - name: Check that the data hosts can close port 8088
+      almanac.cluster.firewall:
+        step: check_support
+        may_install: "{{ not ansible_check_mode }}"
+
+    - name: Let new hosts connect to port 8088
+      almanac.cluster.firewall:
+        step: admit
+      when: surveyed.admitted is not none and not ansible_check_mode
 
     - name: Listen on the ports of services that are not installed yet
       almanac.cluster.host:
@@ -56,7 +66,7 @@
       almanac.cluster.admin:
         step: prepare
 
-- name: Start new and stopped nodes
+- name: Start new and stopped meta servers
   hosts: almanac_meta:almanac_data
   gather_facts: false
   any_errors_fatal: true
@@ -74,11 +84,6 @@
         mode: "0755"
       when: compared.inspector is defined
 
-    - name: Close port 8088 to all but the trusted networks
-      almanac.cluster.host:
-        step: guard_port
-      when: not surveyed.has_firewall
-
     - name: Start the meta servers
       almanac.cluster.host:
         step: start
@@ -91,11 +96,18 @@
       register: listed
       run_once: true
 
+- name: Close port 8088
+  ansible.builtin.import_playbook: parts/firewall.yml
+
+- name: Start new and stopped data nodes
+  hosts: almanac_data
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
     - name: Start the data nodes
       almanac.cluster.host:
         step: start
         service: data
-      when: compared.data is defined
 
     - name: Add the data nodes
       almanac.cluster.cluster:

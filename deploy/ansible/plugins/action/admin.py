@@ -5,12 +5,10 @@ import contextlib
 import datetime
 import os
 import secrets
-import socket
 
 from ..module_utils import network
 from ..module_utils.common import CONFIGS, Failure, Json, choose_package, fail_on, has_package, install_packages, write
-from ..module_utils.survey import boot_id
-from ..plugin_utils import backups, certificates, checks, release, rendering
+from ..plugin_utils import backups, certificates, checks, index_type, release, rendering
 from ..plugin_utils.site import address, host_of
 from ..plugin_utils.step import Step
 
@@ -22,7 +20,9 @@ class ActionModule(Step):
         system = release.admin_system()
         fail_on(backups.profile_problems(self.site))
         if installs:
-            choose_package(release.builds(self.site.release, "almanac-ctl", system))
+            tool = choose_package(release.builds(self.site.release, "almanac-ctl", system))
+            if checks.is_too_old(tool["version"]):
+                raise Failure(f"{self.site.release} has the old release {tool['version']}; use its own collection")
             for host in self.site.hosts:
                 self.site.certificate_names(host)
             if not self.site.program.is_file() or not os.access(self.site.program, os.X_OK):
@@ -31,13 +31,13 @@ class ActionModule(Step):
 
     def check_members(self, installs: bool = False) -> None:
         surveys = self.registered("surveyed")
-        own_name = next((host for host, found in surveys.items() if found["boot_id"] == boot_id()), "")
-        fail_on(f"the admin host: {problem}" for problem in network.name_problems(self.site.hosts, own_name))
+        fail_on(f"the admin host: {problem}" for problem in network.name_problems(self.site.hosts, self.own_name()))
         fail_on(checks.membership_problems(self.site, surveys))
         if installs:
+            fail_on(checks.age_problems(self._running_versions()))
             fail_on(checks.history_problems(self.site, is_new=not self.servers()))
             fail_on(checks.stranger_problems(self.site, surveys, self._listed_nodes()))
-            fail_on([*checks.shut_out_problems(self.site, self._callers()), *self._floating_problems()])
+            fail_on([*index_type.problems(self.site), *self._floating_problems()])
         elif not self.servers():
             raise Failure("these hosts belong to no cluster; run almanac.cluster.site first")
 
@@ -61,6 +61,7 @@ class ActionModule(Step):
                 raise Failure(f"{site.secret_file(name)} must have one line of UTF-8 text")
         self.hidden = site.hidden()
         self._prepare_certificates()
+        index_type.remember(site)
         for warning in {warning for service in CONFIGS for host in site.groups[service]
                         for warning in rendering.try_settings(site, host, service)}:
             self.warn(warning)
@@ -71,16 +72,14 @@ class ActionModule(Step):
         chosen = self.site.floating_address
         return list(checks.floating_problems(chosen, self.floating_surveys())) if chosen else []
 
-    def _callers(self) -> dict[str, list[str]]:
-        """The hosts that call port 8088, with their addresses. That includes the members that the inventory lacks."""
-        site, surveys = self.site, self.registered("surveyed")
-        callers = {host: surveys[host]["sources"] for service in CONFIGS for host in site.groups[service]}
+    def _running_versions(self) -> dict[str, str]:
+        """Of the meta servers. Only the cluster knows those that the inventory lacks."""
+        surveys, versions = self.registered("surveyed"), {}
         with contextlib.suppress(Failure, FileNotFoundError):
-            members = self.cluster().members() if self.servers() and site.options["trusted_networks"] else {}
-            for host in {host_of(node) for nodes in members.values() for node in nodes} - callers.keys():
-                with contextlib.suppress(socket.gaierror):
-                    callers[host] = [str(socket.getaddrinfo(host, None)[0][4][0])]
-        return callers | {"the admin host": network.source_addresses(site.groups["data"])}
+            if self.servers():
+                versions = {host: node["version"] for node in self.cluster().ask("show")["meta"] or []
+                            if (host := host_of(node["addr"])) not in surveys}
+        return versions | {host: surveys[host]["running_version"] for host in self.servers()}
 
     def _listed_nodes(self) -> list[str]:
         """Without the tool or a running cluster, every host passes here. add_servers repeats the check."""

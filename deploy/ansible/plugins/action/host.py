@@ -1,16 +1,14 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """The steps that work on a host of the cluster, through the module of the same name."""
-import json
 import time
 from pathlib import Path
-from typing import Any
 
 from ..module_utils import disks
 from ..module_utils.common import CONFIGS, Failure, Json, fail_on, read
 from ..plugin_utils import checks, release, rendering
 from ..plugin_utils.site import address, host_of
-from ..plugin_utils.step import Step
+from ..plugin_utils.step import Step, firewall_files
 
 
 class ActionModule(Step):
@@ -26,13 +24,13 @@ class ActionModule(Step):
         builds = [release.builds(site.release, name, system)
                   for service in services if installs for name in site.package_names(service)]
         sent = time.time()
-        found = self._call("survey", host=self.host, names=site.hosts, builds=builds,
-                           ports={service: site.ports(service) for service in services},
-                           folders={each: disks.directories(site.settings(self.host, each)) for each in CONFIGS},
-                           directory=str(site.directory), authority=read(site.directory / "authority.pem"),
-                           secret=site.secret("internal"), has_password=bool(site.secret("almanac")),
-                           data_hosts=site.groups["data"],
-                           floating_address=site.floating_address if installs and "balancer" in services else "")
+        found = self.call("survey", host=self.host, names=site.hosts, builds=builds,
+                          ports={service: site.ports(service) for service in services},
+                          folders={each: disks.directories(site.settings(self.host, each)) for each in CONFIGS},
+                          directory=str(site.directory), authority=read(site.directory / "authority.pem"),
+                          secret=site.secret("internal"), has_password=bool(site.secret("almanac")),
+                          data_hosts=[host for host in site.groups["data"] if host != self.host],
+                          floating_address=site.floating_address if installs and "balancer" in services else "")
         self._fail_on([*(checks.past_problems(found) if installs_data else []), *found["problems"],
                        *checks.clock_problems(sent, found["began"], found["ended"], time.time())])
         if found["has_single_package"] and CONFIGS.keys() & services:
@@ -40,22 +38,16 @@ class ActionModule(Step):
         return found
 
     def open_ports(self) -> None:
-        self._call("open_ports", ports=self.variables["surveyed"]["unused_ports"])
+        self.call("open_ports", ports=self.variables["surveyed"]["unused_ports"])
 
     def probe(self) -> Json:
-        return self._call("probe", targets=checks.targets(self.site, self.registered("surveyed"), self.host))
+        return self.call("probe", targets=checks.targets(self.site, self.registered("surveyed"), self.host))
 
     def close_ports(self) -> None:
-        self._call("close_ports")
-
-    def guard_port(self) -> None:
-        networks = self.site.options["trusted_networks"] if self.host in self.site.groups["data"] else ()
-        if networks or self.variables["surveyed"]["has_firewall"]:
-            self.report(f"{self.host}: port 8088 now takes connections from {', '.join(networks) or 'any address'}",
-                        self._call("guard_port", networks=networks)["is_changed"])
+        self.call("close_ports")
 
     def compare(self) -> Json:
-        found = self._call("compare", wanted=self._wanted())
+        found = self.call("compare", wanted=self._wanted())
         self._fail_on([problem for service in found.values() for problem in service["problems"]])
         inspector = self.site.program.with_name("influx_inspect")
         return found | ({"inspector": str(inspector)} if "data" in found and inspector.is_file() else {})
@@ -66,7 +58,7 @@ class ActionModule(Step):
         if not found["is_serving"] and found["changes"]:
             self.update(service)
         elif not found["is_started"] and not found["uploads"]:
-            self._call("start", service, wanted=self._wanted(), seconds=self.site.wait_seconds)
+            self.call("start", service, wanted=self._wanted(), seconds=self.site.wait_seconds)
             self.report(f"{self.host}: started the {service} node")
 
     def update(self, service: str) -> None:
@@ -75,41 +67,41 @@ class ActionModule(Step):
         if found["uploads"]:
             folder = self._connection._shell.tmpdir or self._make_tmp_path()
             uploads = {path: self._transfer_file(path, str(Path(folder, Path(path).name))) for path in found["uploads"]}
-        self._call("update", service, wanted=self._wanted(), uploads=uploads, seconds=self.site.wait_seconds)
+        self.call("update", service, wanted=self._wanted(), uploads=uploads, seconds=self.site.wait_seconds)
         self.report(f"{self.host}: started the {service} node with {', '.join(found['changes'])}")
 
     def balance(self) -> None:
         """Lists the cluster's members, even those that the inventory lacks."""
         members = {service: [node for node in nodes if not self.site.mark(host_of(node), "retired").exists()]
                    for service, nodes in self.cluster().members().items()}
-        found = self._call("balance", files=rendering.balancer(self.site, self.host, members))
+        found = self.call("balance", files=rendering.balancer(self.site, self.host, members))
         self.report(f"{self.host}: loaded the load balancer's configuration", found["is_changed"])
 
     def configure_floating(self) -> None:
         text = self.site.floating_address and rendering.keepalived(self.site, self.host, self.floating_surveys())
         self.report(f"{self.host}: {'configured' if text else 'removed'} the floating address",
-                    self._call("configure_floating", text=text)["is_changed"])
+                    self.call("configure_floating", text=text)["is_changed"])
 
     def start_floating(self) -> None:
         if self.site.floating_address:
-            self.report(f"{self.host}: started keepalived", self._call("start_floating")["is_changed"])
+            self.report(f"{self.host}: started keepalived", self.call("start_floating")["is_changed"])
 
     def check_floating(self) -> Json:
         chosen = self.site.floating_address
-        return self._call("check_floating", address=chosen) if chosen else {"holds": False}
+        return self.call("check_floating", address=chosen) if chosen else {"holds": False}
 
     def hand_over(self) -> None:
         """The only load balancer keeps the address."""
         others = [host for host in self.site.groups["balancer"]
                   if host != self.host and not self.site.mark(host, "retired").exists()]
         if self.host in self.site.groups["balancer"] and others:
-            found = self._call("hand_over", port=self.site.client_port)
+            found = self.call("hand_over", port=self.site.client_port)
             self.report(f"{self.host}: handed over the floating address", found["has_moved"])
             if found["cut"]:
                 self.warn(f"{self.host}: the hand-over has cut {found['cut']} connections whose requests ran too long")
 
     def follow_addresses(self) -> None:
-        for host, moved in self._call("follow_addresses")["moved"].items():
+        for host, moved in self.call("follow_addresses")["moved"].items():
             self.report(f"{self.host}: the load balancer now has the address {moved} for {host}")
 
     def check_backends(self) -> None:
@@ -122,10 +114,11 @@ class ActionModule(Step):
                 else:
                     self.warn(f"the {service} node on {host} is not ready, so this run cannot check that the load "
                               "balancers reach it")
-        self._call("check_backends", names=names)
+        self.call("check_backends", names=names)
 
     def retire(self) -> None:
-        found = self._call("retire", services=self.site.services(self.host), directory=str(self.site.directory))
+        found = self.call("retire", services=self.site.services(self.host), directory=str(self.site.directory),
+                          files=firewall_files())
         for warning in found["kept"]:
             self.warn(f"{self.host}: {warning}")
         self.report(f"{self.host} is retired; remove it from the inventory")
@@ -137,19 +130,6 @@ class ActionModule(Step):
         if "data" in wanted and address(self.host, "data") in listed.get("data", []):
             wanted["data"]["meta_servers"] = list(listed["meta"])
         return wanted
-
-    def _call(self, step: str, service: str = "", **request: Any) -> Json:
-        # The passwords of clients never leave the admin host.
-        text = json.dumps(request)
-        request["hidden"] = [secret for secret in self.hidden if json.dumps(secret) in text.replace('\\"', '"')]
-        result = self._execute_module("almanac.cluster.host", task_vars=self.variables,
-                                      module_args={"step": step, "service": service, "request": json.dumps(request)})
-        if "answer" not in result:
-            first, *rest = result.get("problems") or [
-                f"{result.get('msg')} (the host needs python3, 3.10 or later)",
-                *(result.get("module_stdout", "") + result.get("module_stderr", "")).splitlines()[-10:]]
-            raise Failure(f"{self.host}: {first}", *rest)
-        return result["answer"]
 
     def _fail_on(self, problems: list[str]) -> None:
         fail_on(f"{self.host}: {problem}" for problem in problems)

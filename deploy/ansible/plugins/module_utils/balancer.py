@@ -178,8 +178,7 @@ def check_backends(names: list[str]) -> None:
     def problems() -> Iterator[str]:
         backends = {backend["name"]: backend for backend in _backends()}
         for name in names:
-            # In the file of an earlier release, the section `data` checks the nodes itself.
-            if not (found := backends.get(name.replace("data/", "data-fit/")) or backends.get(name)):
+            if not (found := backends.get(name.replace("data/", "data-fit/"))):
                 yield f"HAProxy lacks the backend {name}; see journalctl -u haproxy"
             elif backends.get(name, found)["status"] == "MAINT":  # The operator has disabled it.
                 continue

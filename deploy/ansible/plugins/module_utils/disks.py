@@ -22,11 +22,12 @@ def directories(settings: Json) -> dict[str, str]:
 
 def describe(folders: dict[str, str]) -> Json:
     """What a data node would find in these directories."""
-    def has_shards(folder: str) -> bool:
-        return any(shard.name.isdecimal() and shard.parent.name != "_series" and shard.parents[1].name != _MARKER
-                   for shard in Path(folder).glob("*/*/*"))
+    def shards(folder: str) -> list[Path]:
+        return [shard for shard in Path(folder).glob("*/*/*")
+                if shard.name.isdecimal() and shard.parent.name != "_series" and shard.parents[1].name != _MARKER]
     data = Path(folders["data.dir"])
-    return {"shard_folders": list(filter(has_shards, (folders["data.dir"], folders["data.wal-dir"]))),
+    return {"shard_folders": list(filter(shards, (folders["data.dir"], folders["data.wal-dir"]))),
+            "index_types": sorted({"tsi1" if (shard / "index").exists() else "inmem" for shard in shards(str(data))}),
             "has_marker": (data / _MARKER).is_dir(),
             "bytes": shutil.disk_usage(next(filter(Path.exists, (data, *data.parents)))).total}
 

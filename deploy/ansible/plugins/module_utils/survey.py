@@ -74,7 +74,9 @@ def data_disk(settings: Json, chosen: Json) -> Json:
     """`settings` are those of the host's influxdb.conf, and `chosen` has the directories that the inventory names."""
     folders, is_configured = disks.DEFAULTS | chosen, _SECRET_KEYS["data"] in settings
     files = [f"{folders['meta.dir']}/meta.db", *([] if is_configured else [CONFIGS["data"]])]
+    is_in_use = is_configured or bool(settings and membership("data", folders | settings))
     return {**disks.describe(folders), "is_configured": is_configured,
+            "index_setting": settings.get("data.index-version", "inmem") if is_in_use else "",
             "single_files": [file for file in files if Path(file).exists()]}
 
 
@@ -105,6 +107,7 @@ def survey(request: Json) -> Json:
                 unused_ports.append(port)
     return {"problems": problems, "members": members, "boot_id": boot_id(), "unused_ports": unused_ports,
             "open_ports": listening + unused_ports, "disk": disk, "has_single_package": _has_single_package(),
-            "sources": network.source_addresses(request["data_hosts"]), "has_firewall": firewall.is_installed(),
+            "network": network.describe(request["data_hosts"]), "admitted": firewall.admitted(),
+            "running_version": installed_version("almanac-meta") if is_running(UNITS["meta"]) else "",
             "floating": floating.survey(request["floating_address"]) if request["floating_address"] else {},
             "packages": {package["name"]: package["path"] for package in packages}}

@@ -51,8 +51,11 @@ def perform(step: str, service: str, request: Json) -> Json:
         return {"is_changed": balancer.configure(request["files"])}
     if step == "follow_addresses":
         return {"moved": balancer.follow_addresses()}
-    if step == "guard_port":
-        return {"is_changed": firewall.configure(request["networks"])}
+    if step == "install_firewall":
+        resolved = [address for name in request["names"] for address in network.resolve(name)]
+        return {"change": firewall.perform(request["files"], "install", *sorted({*request["callers"], *resolved}))}
+    if step == "stand_in":
+        return {"listens": network.stand_in(request["port"])}
     if step == "configure_floating":
         return {"is_changed": floating.configure(request["text"])}
     if step == "start_floating":
@@ -65,12 +68,16 @@ def perform(step: str, service: str, request: Json) -> Json:
         floating.remove()
         if nodes := [name for name in request["services"] if name in CONFIGS]:
             services.retire(nodes, request["directory"])
-        firewall.remove()
+        firewall.perform(request["files"], "remove")
         return {"kept": list(balancer.retire(request["directory"])) if "balancer" in request["services"] else []}
     if step == "open_ports":
         network.open_ports(request["ports"])
     elif step == "close_ports":
         network.close_ports()
+    elif step == "require_firewall":
+        firewall.require_support(request["files"], request["may_install"])
+    elif step == "run_firewall":
+        firewall.perform(request["files"], request["verb"])
     elif step == "start":
         services.Service(service, request["wanted"]).start(request["seconds"])
     elif step == "update":

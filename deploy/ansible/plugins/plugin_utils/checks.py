@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Judges what the hosts have reported, before anything changes."""
-import ipaddress
+import re
 from collections.abc import Iterator
 
 from ..module_utils.common import Json, read
@@ -13,6 +13,8 @@ CLOCK_OFFSET_SECONDS_MAX = 5
 _EQUAL_DISKS_RATIO_MIN = 0.9
 #: The suggested capacity leaves the rest of a disk to indexes, series files and handoff queues.
 _SHARDS_SHARE = 0.9
+#: The oldest release whose servers may run beside those of this one.
+_OLDEST_RELEASE = (0, 11, 0)
 PURGE_WARNING = "`apt purge influxdb` erases all data in /var/lib/influxdb"
 #: The ports that each service calls.
 _CALLS = {"meta": {"meta": [8091, 8089], "data": [8088, 8086]}, "data": {"meta": [8091], "data": [8088]},
@@ -55,14 +57,20 @@ def membership_problems(site: Site, surveys: dict[str, Json]) -> Iterator[str]:
                "meta servers, or see recovery.md in the manual")
 
 
-def shut_out_problems(site: Site, callers: dict[str, list[str]]) -> Iterator[str]:
-    """`callers` has the addresses from which each host connects to port 8088."""
-    networks = list(map(ipaddress.ip_network, site.options["trusted_networks"]))
-    for caller, sources in callers.items():
-        for source in sources:
-            if networks and not any(ipaddress.ip_address(source) in network for network in networks):
-                yield (f"almanac_trusted_networks would shut out {caller}, which calls the data nodes from {source}; "
-                       "add that address or its network")
+def is_too_old(version: str) -> bool:
+    """Takes the version of a package, or that of a server, such as 1.8.11-almanac0.11.0."""
+    found = re.search(r"(\d+)\.(\d+)\.(\d+)", version.rpartition("almanac")[2])
+    return found is not None and tuple(map(int, found.groups())) < _OLDEST_RELEASE
+
+
+def age_problems(versions: dict[str, str]) -> Iterator[str]:
+    """`versions` are those of the running meta servers."""
+    if old := [f"{host} runs {version}" for host, version in sorted(versions.items()) if is_too_old(version)]:
+        yield (f"{', '.join(old)}, but a rolling upgrade needs {'.'.join(map(str, _OLDEST_RELEASE))} or later; stop "
+               "all meta servers, upgrade them, and start them, as in upgrade.md#from-an-older-release in the manual:")
+        yield "1. List every meta server in almanac_meta."
+        yield "2. Stop them: ansible -i INVENTORY almanac_meta -a 'systemctl stop influxd-meta'"
+        yield "3. Repeat this run, which upgrades and starts them. Until then, a write that needs a new shard fails."
 
 
 def floating_problems(address: str, surveys: dict[str, Json]) -> Iterator[str]:
@@ -88,9 +96,9 @@ def exposure_warnings(site: Site) -> Iterator[str]:
     if not site.options["failover_name"] and not (site.floating_address and len(site.groups["balancer"]) > 1):
         yield ("WARNING: Grafana has no fail-over, because its one URL depends on one host; see "
                "production.md#give-clients-one-address in the manual")
-    if not site.options["trusted_networks"]:
+    if not site.options["firewall"]:
         yield ("WARNING: port 8088 of the data nodes reads and deletes points without a password; unless your own "
-               "firewall guards it, set almanac_trusted_networks")
+               "firewall guards it, delete almanac_firewall: false")
 
 
 def past_problems(found: Json) -> Iterator[str]:

@@ -89,9 +89,9 @@ class Cluster:
         return [host_of(server["http_address"]) for server in servers if server["role"] == "leader"]
 
     def queriers(self) -> list[str]:
-        """The host that runs the continuous queries, if any. Servers before 0.6.0 give only its id."""
-        owners = [lease["owner"] for lease in self.ask("leases")["leases"] if lease["name"] == "continuous_querier"]
-        return [host_of(node["tcpAddr"]) for node in self.ask("show")["data"] or [] if node["id"] in owners]
+        """The host that runs the continuous queries, if any."""
+        return [host_of(lease.get("address", "")) for lease in self.ask("leases")["leases"]
+                if lease["name"] == "continuous_querier"]
 
     def is_serving(self, host: str, service: str) -> bool:
         """Makes a load balancer's check of a node from the admin host."""

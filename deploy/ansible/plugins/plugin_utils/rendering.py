@@ -13,7 +13,7 @@ from ..module_utils import configs, disks, floating
 from ..module_utils.common import (AUTHORITY, BALANCER_CONFIG, CONFIGS, DATA_UNIT, REPAIR_SCRIPT, Failure, Json,
                                    attempt, read, write)
 from ..module_utils.services import digest
-from . import release
+from . import index_type, release
 from .site import Site, address, host_of
 
 EXAMPLES = Path("/usr/share/almanac/examples")
@@ -50,7 +50,8 @@ def example(site: Site, name: str, host: str = "") -> str:
 
 def settings(site: Site, host: str, service: str) -> Json:
     name = Path(CONFIGS[service]).name
-    return configs.parse(example(site, name, host), name) | site.settings(host, service)
+    kept = index_type.settings(site, host) if service == "data" else {}
+    return configs.parse(example(site, name, host), name) | kept | site.settings(host, service)
 
 
 def node(site: Site, host: str, service: str) -> Json:
@@ -63,8 +64,7 @@ def node(site: Site, host: str, service: str) -> Json:
                     "packages": [release.package(packages[name]) for name in site.package_names(service)],
                     "folders": list(disks.directories(settings(site, host, service)).values())}
     if service == "data":
-        if script := read(EXAMPLES / Path(REPAIR_SCRIPT).name):  # Earlier releases have none.
-            files[REPAIR_SCRIPT] = script
+        files[REPAIR_SCRIPT] = (EXAMPLES / Path(REPAIR_SCRIPT).name).read_text(encoding="utf-8")
         files[DATA_UNIT] = configs.stamped(example(site, "influxdb.service"))
         if site.options["gateways"]:
             files["/etc/systemd/system/influxd-gateway.service.d/almanac.conf"] = (

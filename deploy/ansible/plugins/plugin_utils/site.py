@@ -18,7 +18,8 @@ DEFAULTS: Json = {
     "almanac_database": "telegraf", "almanac_gateways": True, "almanac_balancer_port": 0,
     "almanac_certificate_days": 365, "almanac_wait_minutes": 10, "almanac_drain_minutes": 120,
     "almanac_refusal": True, "almanac_restore": "", "almanac_retire": "",
-    "almanac_floating_address": "", "almanac_failover_name": "", "almanac_trusted_networks": ()}
+    "almanac_floating_address": "", "almanac_failover_name": "", "almanac_firewall": True,
+    "almanac_trusted_networks": ()}
 HOST_VARIABLES = ("almanac_meta_settings", "almanac_data_settings", "almanac_certificate_names", "almanac_tie_breaker")
 _PORTS = {"meta": [8091, 8089], "data": [8088, 8086]}
 #: The playbooks rely on these keys.
@@ -50,7 +51,7 @@ def _networks(name: str, value: Any) -> tuple[str, ...]:
         networks = tuple(str(ipaddress.ip_network(word)) for word in _words(value))
     except ValueError as error:
         raise Failure(f"{advice}: {error}") from error
-    if not networks or "%" in "".join(networks):
+    if "%" in "".join(networks):
         raise Failure(advice)
     return networks
 
@@ -109,6 +110,7 @@ class Site:
     def __init__(self, groups: Mapping[str, list[str]], variables: Mapping[str, Mapping[str, Any]]) -> None:
         self.groups = {service: list(map(str, groups.get(f"almanac_{service}", []))) for service in SERVICES}
         self.hosts = list(dict.fromkeys(host for group in self.groups.values() for host in group))
+        self.node_hosts = list(dict.fromkeys([*self.groups["meta"], *self.groups["data"]]))
         self.variables = {host: variables[host] for host in self.hosts}
         fail_on(self._problems(groups))
         self.options = {name.removeprefix("almanac_"): self._shared(name) for name in DEFAULTS}
@@ -148,7 +150,6 @@ class Site:
         settings = configs.flatten(_plain(given, name))
         fail_on(f"{name} must not set {key}, which the playbooks manage" for key in settings
                 if _RESERVED.fullmatch(key))
-        # An earlier release does not know the key, so it is written only if it is true.
         if service == "meta" and self._is_tie_breaker(host):
             if settings.setdefault("meta.tie-breaker", True) is not True:
                 raise Failure(f"{host} has almanac_tie_breaker, so {name} must not set meta.tie-breaker")

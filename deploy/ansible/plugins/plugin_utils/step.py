@@ -5,13 +5,15 @@
 Secrets never become Ansible variables: a step reads them from their files, and sends them in a `no_log` argument.
 """
 import contextlib
+import json
 from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure
 from ansible.plugins.action import ActionBase
 
-from ..module_utils.common import Failure, Json
+from ..module_utils.common import Failure, Json, read
+from ..module_utils.survey import boot_id
 from . import checks
 from .cluster import Cluster
 from .site import Site
@@ -20,6 +22,10 @@ from .site import Site
 MANUAL = Path(__file__).parents[2] / "docs"
 ALERTS = Path(__file__).parents[2] / "playbooks/files/alerts.yml"
 DASHBOARD = ALERTS.with_name("dashboard.json")
+
+
+def firewall_files() -> dict[str, str]:
+    return {file.name: read(file) for file in ALERTS.with_name("firewall").glob("almanac-*")}
 
 
 class Step(ActionBase):  # type: ignore[misc]
@@ -62,6 +68,10 @@ class Step(ActionBase):  # type: ignore[misc]
     def registered(self, name: str) -> dict[str, Json]:
         return {host: self.site.variables[host][name] for host in self.site.hosts}
 
+    def own_name(self) -> str:
+        """The admin host's name in the inventory, if it has one."""
+        return next((host for host, found in self.registered("surveyed").items() if found["boot_id"] == boot_id()), "")
+
     def floating_surveys(self) -> dict[str, Json]:
         return {host: self.site.variables[host]["surveyed"]["floating"] for host in self.site.groups["balancer"]}
 
@@ -72,6 +82,20 @@ class Step(ActionBase):  # type: ignore[misc]
     def cluster(self) -> Cluster:
         servers = [host for host in self.servers() if not self.site.mark(host, "retired").exists()]
         return Cluster(self.site, servers or self.site.groups["meta"][:1], self.warn)
+
+    def call(self, step: str, service: str = "", **request: Any) -> Json:
+        """Runs a step of the module `host` on the task's host."""
+        # The passwords of clients never leave the admin host.
+        text = json.dumps(request)
+        request["hidden"] = [secret for secret in self.hidden if json.dumps(secret) in text.replace('\\"', '"')]
+        result = self._execute_module("almanac.cluster.host", task_vars=self.variables,
+                                      module_args={"step": step, "service": service, "request": json.dumps(request)})
+        if "answer" not in result:
+            first, *rest = result.get("problems") or [
+                f"{result.get('msg')} (the host needs python3, 3.10 or later)",
+                *(result.get("module_stdout", "") + result.get("module_stderr", "")).splitlines()[-10:]]
+            raise Failure(f"{self.host}: {first}", *rest)
+        return result["answer"]
 
     def _failed(self, *problems: str) -> Json:
         """Ansible prints this with one problem on each line, instead of one line of JSON."""
