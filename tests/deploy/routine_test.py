@@ -141,6 +141,7 @@ class Routine(release.Case):
             self.until("the pod is ready", lambda: len(self.cluster.ready("db-data")) == 3, 600)
             self.assertNotEqual(self.cluster.volume("data-db-data-1"), volume)
             self.wait_jobs("heal")
+            self.assertEqual(self.index_types(1), {"tsi1"})
             self.until("no replica is missing", lambda: all(len(shard["owners"]) == 2 for shard in json.loads(
                 self.ctl("show-shards", "-o", "json", "-db", "db"))), 600, 5)
         started, = (seconds_of(container["state"]["running"]["startedAt"])

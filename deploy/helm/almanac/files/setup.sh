@@ -18,8 +18,9 @@ set -euo pipefail
 shopt -s extglob
 
 volume=/var/lib/influxdb
-# Holds the node's labels. It keeps a node that an operator has removed from being added again.
+# Holds the node's zone. It keeps a node that an operator has removed from being added again.
 added=$volume/added-to-cluster
+prepared=$volume/prepared
 zone_file=/run/zone/zone
 tools=/run/tools
 
@@ -96,17 +97,19 @@ grow() {
 
 # The node will require an admin for its statistics. Later starts must not depend on the meta servers' quorum.
 prepare() {
-  if ! grep -qs '"index-version"' $added; then
+  if [ ! -f $prepared ]; then
     echo "Waiting for the first admin and the user almanac"
     retry ensure_account
+    touch $prepared
   fi
   exec "$BASH" "${0%/*}/index.sh" $tools $volume
 }
 
+set_label() { retry influxd-ctl node-labels set -nodeid "$NODE_ADDRESS" -labels "{\"$1\":\"$2\"}"; }
+
 join() {
-  local labels=
-  [ ! -s $tools/index-version ] || labels=",\"index-version\":\"$(<$tools/index-version)\""
-  [ ! -s $zone_file ] || labels+=",\"zone\":\"$(<$zone_file)\""
+  local zone=
+  [ ! -f $zone_file ] || zone=$(<$zone_file)
   if [ ! -f $added ]; then
     # Without an admin, any client of a data node could create one.
     retry has_admin
@@ -116,11 +119,13 @@ join() {
     # A power cut has emptied the file. A node that has left the cluster keeps it, with an empty list.
     retry attach_if_listed
   fi
-  # A removed node has lost its labels, and needs them if it is added again.
+  # A removed node has lost its zone, and needs it if it is added again.
   is_attached || : >$added
-  if [ -n "$labels" ] && [ "${labels#,}" != "$(<$added)" ]; then
-    retry influxd-ctl node-labels set -nodeid "$NODE_ADDRESS" -labels "{${labels#,}}"
-    echo "${labels#,}" >$added
+  # For index.sh on an empty volume. It is repeated at each start, because a recovery can lose the label.
+  [ ! -s $tools/index-version ] || set_label index-version "$(<$tools/index-version)"
+  if [ -n "$zone" ] && [ "$zone" != "$(<$added)" ]; then
+    set_label zone "$zone"
+    echo "$zone" >$added
   fi
   idle
 }
