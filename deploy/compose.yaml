@@ -1,7 +1,8 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 #
-# Three meta servers and two data nodes on one Docker host. They form a cluster by themselves. See docs/containers.md.
+# Three meta servers, two data nodes with gateways, and a load balancer on one Docker host. They form a cluster by
+# themselves. See docs/containers.md.
 name: almanac
 
 x-environment: &environment
@@ -11,7 +12,6 @@ x-environment: &environment
   INFLUXDB_META_INTERNAL_SHARED_SECRET: ${ALMANAC_SECRET:?set it to the output of openssl rand -hex 32}
   # Set only while the secret is being changed; see docs/security.md.
   INFLUXDB_META_PREVIOUS_SHARED_SECRETS: ${ALMANAC_PREVIOUS_SECRETS:-}
-  INFLUXDB_META_NEW_USER_RIGHTS: none
   INFLUXDB_SHARDS_AUTO_REFILL: "true"
   # No TLS: the servers publish no port and are reachable only on this project's network.
   INFLUXDB_META_ALLOW_INSECURE: "true"
@@ -19,6 +19,12 @@ x-environment: &environment
   NO_PROXY: "*"
   # For `docker compose exec meta-1 influxd-ctl -auth-type jwt ...`.
   INFLUXD_CTL_SECRET: ${ALMANAC_SECRET:?}
+  INFLUXD_CTL_DATA_USER: almanac
+  INFLUXD_CTL_DATA_PWD_FILE: /dev/shm/almanac-password
+
+x-scripts:
+  - &shared ./helm/almanac/files:/run/setup:ro,z
+  - &own ./compose:/run/compose:ro,z
 
 x-container: &container
   image: ${ALMANAC_IMAGE:-almanac-meta}
@@ -29,7 +35,8 @@ x-container: &container
 
 x-meta: &meta
   <<: *container
-  entrypoint: [/usr/bin/influxd-meta, run, -config, /dev/null]
+  # The script supplies the admin `almanac`, which reads the data nodes' statistics.
+  entrypoint: [/bin/bash, /run/setup/account.sh, serve, /usr/bin/influxd-meta, run, -config, /dev/null]
   stop_grace_period: 15s
   healthcheck:
     test: [CMD, /usr/bin/influxd-ctl, -auth-type, jwt, health]
@@ -38,28 +45,21 @@ x-meta: &meta
     retries: 3
     start_period: 30s
 
+# For a node and its gateway. helm/almanac/files/influxdb.conf has the other settings.
 x-data-environment: &data-environment
-  INFLUXDB_REPORTING_DISABLED: "true"
   INFLUXDB_META_DIR: /var/lib/influxdb/meta
   INFLUXDB_DATA_DIR: /var/lib/influxdb/data
   INFLUXDB_DATA_WAL_DIR: /var/lib/influxdb/wal
   INFLUXDB_HINTED_HANDOFF_DIR: /var/lib/influxdb/hh
-  # A node that returns gets its handoff within seconds. See docs/data_nodes.md.
-  INFLUXDB_HINTED_HANDOFF_RETRY_MAX_INTERVAL: 1s
-  INFLUXDB_COORDINATOR_POOL_MAX_IDLE_TIME: 2s
-  INFLUXDB_META_META_AUTH_ENABLED: "true"
   INFLUXDB_META_META_INTERNAL_SHARED_SECRET: ${ALMANAC_SECRET:?}
-  INFLUXDB_HTTP_AUTH_ENABLED: "true"
-  INFLUXDB_HTTP_PPROF_ENABLED: "false"
+  INFLUXD_GATEWAY_META_SERVERS: meta-1:8091,meta-2:8091,meta-3:8091
   NO_PROXY: "*"
 
 # The reference's image runs as root, which owns its volume.
 x-data: &data
   <<: *container
   image: ${ALMANAC_DATA_IMAGE:-docker.io/chengshiwen/influxdb:1.8.11-c1.2.0-data}
-  # The script removes the files that a power cut has left empty. See docs/power_cuts.md.
-  entrypoint: [/run/tools/ld.so, --library-path, /run/tools, /run/tools/bash, /run/setup/start.sh, run, /run/tools,
-               /usr/bin/influxd, run, -config, /dev/null]
+  entrypoint: [/run/tools/ld.so, --library-path, /run/tools, /run/tools/bash, /run/compose/node.sh, run]
   # To open a repaired index, the node deletes a nonexistent file here, which fails on a read-only file system.
   working_dir: /tmp
   stop_grace_period: 60s
@@ -67,7 +67,7 @@ x-data: &data
   depends_on:
     tools: {condition: service_completed_successfully}
   healthcheck:
-    test: [CMD, /run/tools/ld.so, --library-path, /run/tools, /run/tools/bash, /run/setup/start.sh, ping]
+    test: [CMD, /run/tools/ld.so, --library-path, /run/tools, /run/tools/bash, /run/compose/node.sh, check]
     interval: 5s
     timeout: 5s
     retries: 3
@@ -81,46 +81,51 @@ services:
     environment:
       <<: *environment
       INFLUXDB_HOSTNAME: meta-1
-    volumes: ["meta-1:/var/lib/influxdb/meta"]
+    volumes: ["meta-1:/var/lib/influxdb/meta", *shared]
   meta-2:
     <<: *meta
     environment:
       <<: *environment
       INFLUXDB_HOSTNAME: meta-2
-    volumes: ["meta-2:/var/lib/influxdb/meta"]
+    volumes: ["meta-2:/var/lib/influxdb/meta", *shared]
   meta-3:
     <<: *meta
     environment:
       <<: *environment
       INFLUXDB_HOSTNAME: meta-3
-    volumes: ["meta-3:/var/lib/influxdb/meta"]
-  # Supplies the programs for the repair and the health check, because the data nodes' image may have no shell.
+    volumes: ["meta-3:/var/lib/influxdb/meta", *shared]
+  # Supplies the gateway and a shell to the data nodes' containers, and chooses the index type from all their volumes.
   tools:
     <<: *container
     restart: "no"
     # The owner of a new volume.
     user: "0:0"
     network_mode: none
-    entrypoint: [/bin/bash, /run/setup/start.sh, supply, /run/tools]
-    volumes: ["tools:/run/tools", "./helm/almanac/files:/run/setup:ro,z"]
+    entrypoint:
+      - /bin/bash
+      - -c
+      - bash /run/setup/start.sh supply /run/tools influxd-gateway && bash /run/setup/index.sh /run/tools /mnt/*
+    volumes: ["tools:/run/tools", "data-1:/mnt/data-1:ro", "data-2:/mnt/data-2:ro", *shared]
   data-1:
     <<: *data
     environment:
       <<: *data-environment
       INFLUXDB_HOSTNAME: data-1
-    ports: ["${ALMANAC_LISTEN_1:-127.0.0.1:8086}:8086"]
-    volumes: ["data-1:/var/lib/influxdb", "tools:/run/tools:ro", "./helm/almanac/files:/run/setup:ro,z"]
+      INFLUXDB_BIND_ADDRESS: data-1:8088
+    extra_hosts: ["data-1:127.0.0.1"]
+    volumes: ["data-1:/var/lib/influxdb", "tools:/run/tools:ro", *shared, *own]
   data-2:
     <<: *data
     environment:
       <<: *data-environment
       INFLUXDB_HOSTNAME: data-2
-    ports: ["${ALMANAC_LISTEN_2:-127.0.0.1:8186}:8086"]
-    volumes: ["data-2:/var/lib/influxdb", "tools:/run/tools:ro", "./helm/almanac/files:/run/setup:ro,z"]
+      INFLUXDB_BIND_ADDRESS: data-2:8088
+    extra_hosts: ["data-2:127.0.0.1"]
+    volumes: ["data-2:/var/lib/influxdb", "tools:/run/tools:ro", *shared, *own]
   # Creates the first admin and adds the data nodes. It then idles, because `up --wait` fails if a container exits.
   setup:
     <<: *container
-    entrypoint: [/bin/bash, /run/setup.sh, all, "data-1:8088", "data-2:8088"]
+    entrypoint: [/bin/bash, /run/setup/setup.sh, all, "data-1:8088", "data-2:8088"]
     environment:
       INFLUXD_CTL_BIND: meta-1:8091,meta-2:8091,meta-3:8091
       INFLUXD_CTL_AUTH_TYPE: jwt
@@ -128,7 +133,7 @@ services:
       ADMIN_USER: admin
       ADMIN_PASSWORD: ${ALMANAC_ADMIN_PASSWORD:?set it to the password for the user admin}
       NO_PROXY: "*"
-    volumes: ["./helm/almanac/files/setup.sh:/run/setup.sh:ro,z"]
+    volumes: [*shared]
     tmpfs: ["/tmp:mode=1777"]
     depends_on:
       meta-1: &healthy {condition: service_healthy}
@@ -138,6 +143,17 @@ services:
       data-2: *healthy
     healthcheck:
       test: [CMD, test, -f, /tmp/done]
+      interval: 2s
+      start_period: 2m
+  balancer:
+    <<: *container
+    entrypoint: [/usr/sbin/haproxy, -W, -db, -f, /run/compose/haproxy.cfg]
+    ports: ["${ALMANAC_LISTEN_1:-127.0.0.1:8086}:8086", "${ALMANAC_LISTEN_2:-127.0.0.1:8186}:8086"]
+    volumes: [*own]
+    depends_on:
+      setup: *healthy
+    healthcheck:
+      test: [CMD, curl, --fail, --silent, --noproxy, "*", "http://127.0.0.1:8086/ping"]
       interval: 2s
       start_period: 2m
 

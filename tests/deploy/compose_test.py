@@ -3,18 +3,35 @@
 # SPDX-License-Identifier: Apache-2.0
 """Docker Compose runs deploy/compose.yaml with real data nodes. Podman stands in for the Docker engine."""
 import contextlib
+import http.client
+import json
 import os
 import subprocess
+import threading
+import time
 import unittest
 from pathlib import Path
 
 import kit
 import manifests
-from kit import pc, podman
+from kit import harness, pc, podman
 
-PASSWORD = "a first password"
-GATEWAYS = ("-f", kit.DEPLOY / "compose.gateways.yaml")
-ENGINE = """[containers]
+import access  # isort: skip
+import released  # isort: skip
+import shell_blocks  # isort: skip
+
+PASSWORD, SECRET = "a first password", "0123456789abcdef" * 2
+SERVERS, NODES = ("meta-1", "meta-2", "meta-3"), ("data-1", "data-2")
+KILL_GATEWAY = """for each in /proc/[0-9]*; do
+  mapfile -d '' words <$each/cmdline
+  if [[ ${words[3]} == */influxd-gateway ]]; then kill -9 ${each#/proc/} && echo killed; fi
+done"""
+LIST_INDEX_TYPES = """cd /var/lib/influxdb/data/db/autogen &&
+  for shard in *; do [[ -d $shard/index ]] && echo tsi1 || echo inmem; done"""
+WEEK = 7 * 24 * 3600 * 10**9
+#: Continues the section [engine]. Without the first key, each `docker compose exec` leaves a process for five minutes.
+ENGINE = """exit_command_delay = 1
+[containers]
 default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
 http_proxy = false
 [network]
@@ -23,108 +40,274 @@ network_config_dir = "{folder}/networks"
 """
 
 
-class Compose(unittest.TestCase):
-    def start_engine(self, stack):
+def container(service):
+    return f"almanac-{service}-1"
+
+
+class Project(unittest.TestCase):
+    def setUp(self):
+        self.files = [kit.DEPLOY / "compose.yaml"]
+        self.first, self.second = (kit.Client(f"127.0.0.1:{port}", "admin", PASSWORD) for port in (8086, 8186))
+        self.start_engine()
+        image = manifests.load("compose.yaml")[0]["x-data"]["image"]
+        kit.wrap_data_node(self.engine, image.removeprefix("${ALMANAC_DATA_IMAGE:-").removesuffix("}"))
+        self.environment = {"DOCKER_HOST": f"unix://{self.engine.folder}/socket", "HOME": str(self.engine.folder),
+                            "PATH": os.environ["PATH"], "ALMANAC_SECRET": SECRET, "ALMANAC_ADMIN_PASSWORD": PASSWORD}
+
+    def start_engine(self):
         # Both apply only to this test's namespaces. Podman keeps the state of its networks outside its storage.
         kit.run("mount", "--mkdir", "-t", "tmpfs", "none", "/run/containers")
         # Podman's bridge can change its hardware address when a container starts. Unless it announces that, the
         # earlier containers lose DNS until their ARP entries expire.
         Path("/proc/sys/net/ipv4/conf/all/arp_notify").write_text("1")
-        self.engine = stack.enter_context(podman.with_image())
+        self.engine = self.enterContext(podman.with_image())
         folder, socket = self.engine.folder, self.engine.folder / "socket"
-        image = manifests.load("compose.yaml")[0]["x-data"]["image"]
-        kit.wrap_data_node(self.engine, image.removeprefix("${ALMANAC_DATA_IMAGE:-").removesuffix("}"))
         with open(folder / "containers.conf", "a", encoding="ascii") as settings:
             settings.write(ENGINE.format(folder=folder))
-        service = stack.enter_context(subprocess.Popen(
+        service = self.enterContext(subprocess.Popen(
             ["env", "DISABLE_HC_SYSTEMD=true", *self.engine.command, "system", "service", "-t0", f"unix://{socket}"]))
-        stack.callback(service.terminate)
+        self.addCleanup(service.terminate)
         pc.wait_for("Podman listens", socket.exists)
-        self.environment = {"DOCKER_HOST": f"unix://{socket}", "HOME": str(folder), "PATH": os.environ["PATH"],
-                            "ALMANAC_SECRET": "0123456789abcdef" * 2, "ALMANAC_ADMIN_PASSWORD": PASSWORD}
+
+    @contextlib.contextmanager
+    def running(self):
+        try:
+            self.up()
+            yield
+        except BaseException:
+            self.compose("logs", "--tail=60")
+            raise
+        finally:
+            self.compose("down", "--timeout=0")  # Podman alone removes them in the wrong order.
 
     def compose(self, *arguments):
-        command = [kit.tool("docker-compose"), "--env-file", os.devnull, "-f", kit.DEPLOY / "compose.yaml", *arguments]
-        with subprocess.Popen(command, env=self.environment) as process:
+        self.complete(kit.tool("docker-compose"), "--env-file", os.devnull, *(f"--file={file}" for file in self.files),
+                      *arguments)
+
+    def complete(self, *command):
+        with subprocess.Popen(command, env=self.environment, stdin=subprocess.DEVNULL, cwd=harness.ROOT) as process:
             try:
-                pc.wait_for(f"{arguments} ends", lambda: self.check_health() or process.poll() is not None, 240, 1)
+                pc.wait_for(f"{command} ends", lambda: self.check_health() or process.poll() is not None, 240, 1)
             finally:
                 process.kill()
         self.assertEqual(process.returncode, 0)
+
+    def up(self, *arguments):
+        self.compose("up", "--detach", "--wait", *arguments)
 
     def check_health(self):
         """Podman leaves this to systemd timers."""
         for name in self.engine.call("ps", "--filter=health=starting", "--format={{.Names}}").split():
             subprocess.run([*self.engine.command, "healthcheck", "run", name], capture_output=True, check=False)
 
-    def in_second_node(self, script):
-        self.engine.call("exec", "almanac-data-2-1", *kit.SUPPLIED_BASH, "-c", script)
+    def derive_image(self, tag, steps, context=None):
+        file = self.engine.folder / "derived/Containerfile"
+        file.parent.mkdir(exist_ok=True)
+        file.write_text(f"FROM {podman.IMAGE}\n{steps}\n")
+        self.engine.call("build", "--network=host", "--pull=never", *podman.LIMITS, "-t", tag, "-f", file,
+                         context or file.parent)
 
-    def test_one_command_gives_a_cluster_that_takes_writes_and_keeps_them(self):
-        first, second = (kit.Client(f"127.0.0.1:{port}", "admin", PASSWORD) for port in (8086, 8186))
-        with contextlib.ExitStack() as stack:
-            self.start_engine(stack)
-            stack.callback(self.compose, *GATEWAYS, "down")  # Podman alone removes them in the wrong order.
-            stack.push(lambda failure, *_: failure and self.compose(*GATEWAYS, "logs", "--tail=100"))
-            self.compose("up", "--detach", "--wait")
-            first.write_points()
-            self.assertEqual(kit.Client(first.address).post("/query", q="SHOW DATABASES")[0], 401)
-            # As after a power cut. Without the repair script, the node would not start again.
-            self.in_second_node(": >/var/lib/influxdb/meta/client.json")
-            self.engine.call("restart", "almanac-data-2-1")
-            pc.wait_for("the node starts again", lambda: pc.request(second.address, "GET", "/ping")[0] == 204, 60, 1)
-            self.compose("down")
-            self.compose("up", "--detach", "--wait")
-            self.assertEqual([first.count(), second.count()], [100, 100])
-            self.in_second_node("test -w /proc/1/cwd")  # A repaired index needs that.
-            self.put_gateways_in_and_take_them_out(first, second)
+    def inspect(self, service):
+        return json.loads(self.engine.call("inspect", container(service)))[0]
+
+    def address(self, service):
+        return self.inspect(service)["NetworkSettings"]["Networks"]["almanac_default"]["IPAddress"]
+
+    def in_node(self, node, script):
+        return self.engine.call("exec", container(node), *kit.SUPPLIED_BASH, "-c", script)
+
+    def tool(self, *arguments):
+        return self.engine.call("exec", container("meta-1"), "influxd-ctl", "-auth-type", "jwt", *arguments)
+
+    def wait_served_by(self, *nodes):
+        """Each node is fit, has a working gateway, and gets queries from the load balancer."""
+        def queries(node):
+            return subprocess.run([*self.engine.command, "logs", container(node)], capture_output=True, text=True,
+                                  check=True).stderr.count("FROM+probe")
+
+        def is_served(node, before):
+            verdict = pc.request(self.address("meta-1") + ":8091", "GET", f"/data-ready?node={node}:8088")[2]
+            metrics = pc.request(self.address(node) + ":8088", "GET", "/metrics")[2]
+            for _ in range(5):
+                self.first.count("probe")
+            return b'"ok"' in verdict and b"\nalmanac_gateway_has_verdict 1" in metrics and queries(node) > before
+
+        for node in nodes:
+            pc.wait_for(f"{node} gets clients", lambda n=node, before=queries(node): is_served(n, before), 90, 1)
+
+    def index_types(self):
+        """Of the nodes' shards of the database db."""
+        return [set(self.in_node(node, LIST_INDEX_TYPES).split()) for node in NODES]
+
+
+class NewProject(Project):
+    def test_callers_get_only_what_they_were_granted(self):
+        with self.running():
+            self.first.write_points()
+            self.wait_served_by(*NODES)
+            self.assertEqual(self.index_types(), [{"tsi1"}, {"tsi1"}])
+            details = {service: self.inspect(service) for service in (*SERVERS, *NODES, "setup", "balancer")}
+            published = {(service, each["HostIp"], each["HostPort"]) for service, found in details.items()
+                         for bound in (found["HostConfig"]["PortBindings"] or {}).values() for each in bound or []}
+            self.assertEqual(published, {("balancer", "127.0.0.1", "8086"), ("balancer", "127.0.0.1", "8186")})
+            self.tool("backup", "/var/lib/influxdb/backup")  # It exits with 3 unless it can read the handoff queues.
+            # The callers are on the engine's host, which reaches port 8088 as each host of a cluster does.
+            access.check([access.Host(self.address(name), found["State"]["Pid"]) for name, found in details.items()],
+                         ("admin", PASSWORD), entrances=[("127.0.0.1", 8186)], exempt=[8088], secrets=[SECRET])
 
     def test_a_missing_image_is_built_and_the_ports_can_change(self):
         """The real build needs the package sources, so this one only derives the image from the test's."""
-        with contextlib.ExitStack() as stack:
-            self.start_engine(stack)
-            build = manifests.load("compose.yaml")[0]["services"]["meta-1"]["build"]
-            self.assertTrue((kit.DEPLOY / build["context"] / build["dockerfile"]).is_file())
-            context = self.engine.folder / "context"
-            (context / build["dockerfile"]).parent.mkdir(parents=True)
-            (context / build["dockerfile"]).write_text(f"FROM {podman.IMAGE}\nLABEL built=yes\n")
-            override = context / "override.yaml"
-            override.write_text(f"services: {{meta-1: {{build: {{context: {context}}}}}}}")
-            self.environment |= {"ALMANAC_IMAGE": "localhost/missing", "DOCKER_BUILDKIT": "0",
-                                 "ALMANAC_LISTEN_1": "127.0.0.1:18086", "ALMANAC_LISTEN_2": "18186"}
-            stack.callback(self.compose, "down")
-            self.compose("-f", override, "up", "--detach", "--wait")
+        build = manifests.load("compose.yaml")[0]["services"]["meta-1"]["build"]
+        self.assertTrue((kit.DEPLOY / build["context"] / build["dockerfile"]).is_file())
+        context = self.engine.folder / "context"
+        (context / build["dockerfile"]).parent.mkdir(parents=True)
+        (context / build["dockerfile"]).write_text(f"FROM {podman.IMAGE}\nLABEL built=yes\n")
+        self.files.append(context / "override.yaml")
+        self.files[-1].write_text(f"services: {{meta-1: {{build: {{context: {context}}}}}}}")
+        self.environment |= {"ALMANAC_IMAGE": "localhost/missing", "DOCKER_BUILDKIT": "0",
+                             "ALMANAC_LISTEN_1": "127.0.0.1:18086", "ALMANAC_LISTEN_2": "18186"}
+        with self.running():
             kit.Client("127.0.0.1:18086", "admin", PASSWORD).write_points()
             self.assertEqual(kit.Client("127.0.0.1:18186", "admin", PASSWORD).count(), 100)
 
-    def put_gateways_in_and_take_them_out(self, first, second):
-        def wait_replicated(measurement):
-            for value, client in enumerate((first, second)):
-                pc.wait_for("both replicas take a write", lambda c=client, v=value: c.post(
-                    "/write", f"{measurement} v=1 {v}", db="db", consistency="all")[0] == 204, 90, 1)
-            self.assertEqual([first.count(measurement), second.count(measurement)], [2, 2])
 
-        def has_gateway(number):
-            metrics = self.engine.execute("almanac-meta-1-1", "curl", "-sm5", f"http://data-{number}:8088/metrics")
-            return "\nalmanac_gateway_has_verdict 1" in metrics.stdout
+class Restarts(Project):
+    def write_more(self):
+        """While a node is away."""
+        lines = "\n".join(f"m v=1 {self.written + n}" for n in range(100))
+        pc.wait_for("a write succeeds", lambda: self.first.post("/write", lines, db="db")[0] == 204, 30, 0.1)
+        self.written += 100
+        # That response does not wait for the other copy's handoff to be queued. This one does, and then is an error.
+        self.first.post("/write", lines, db="db", consistency="all")
 
-        for number in (1, 2):
-            self.assertFalse(has_gateway(number))
-            self.compose(*GATEWAYS, "up", "--detach", "--wait", f"gateway-{number}")
-            pc.wait_for("the gateway has a verdict", lambda n=number: has_gateway(n), 60, 1)
-            wait_replicated(f"in{number}")
-        self.compose(*GATEWAYS, "restart", "data-1", "gateway-2")
-        wait_replicated("restarted")
-        for number in (1, 2):
-            self.compose(*GATEWAYS, "rm", "--stop", "--force", f"gateway-{number}", f"data-{number}")
-            self.compose(*GATEWAYS, "rm", "--stop", "--force", f"network-{number}")
-            self.compose("up", "--detach", "--wait", f"data-{number}")
-            wait_replicated(f"out{number}")
-        self.assertEqual([has_gateway(1), has_gateway(2), first.count(), second.count()], [False, False, 100, 100])
-        self.compose("down", "--volumes")
-        self.compose(*GATEWAYS, "up", "--detach", "--wait")
-        first.write_points()
-        pc.wait_for("a new cluster has gateways", lambda: has_gateway(1) and has_gateway(2), 60, 1)
+    @contextlib.contextmanager
+    def counting(self):
+        """No count through either port may lack an acknowledged point. One can fail while its node stops."""
+        def count():
+            while not ending.wait(0.02):
+                for client in (self.first, self.second, self.second):  # An odd number, to reach each node by each port.
+                    with contextlib.suppress(OSError, http.client.HTTPException, ValueError):
+                        counts.append((self.written, client.count()))
+
+        ending, counts, thread = threading.Event(), [], threading.Thread(target=count)
+        thread.start()
+        try:
+            yield
+        finally:
+            ending.set()
+            thread.join()
+        self.assertEqual([(written, found) for written, found in counts if found < written], [])
+        self.assertGreater(len(counts), 10)
+        print(f"none of {len(counts)} counts was short", flush=True)
+
+    def restart_the_engine(self, order):
+        """The engine starts each container that has a restart policy once, and ignores their dependencies."""
+        self.engine.call("kill", container("data-2"))
+        self.write_more()
+        self.engine.call("kill", *(container(service) for service in order if service != "data-2"))
+        for service in order:
+            self.assertEqual(self.inspect(service)["HostConfig"]["RestartPolicy"]["Name"], "unless-stopped")
+            self.engine.call("start", container(service))
+        self.wait_served_by(*NODES)
+
+    def test_no_answer_is_short(self):
+        with self.running():
+            self.first.write_points()
+            self.written = 100
+            self.wait_served_by(*NODES)
+            for node, verbs in (("data-2", ["restart"]), ("data-1", ["stop", "start"]), ("data-2", ["kill", "start"])):
+                with self.counting():
+                    self.engine.call(verbs[0], container(node))
+                    self.write_more()
+                    for verb in verbs[1:]:
+                        self.engine.call(verb, container(node))
+                    self.wait_served_by(node)
+            order = ["balancer", "data-2", "setup", "data-1", *SERVERS]
+            for services in (order, order[::-1]):
+                with self.counting():
+                    self.restart_the_engine(services)
+            with self.counting():
+                self.follow_the_manuals_upgrade()
+            self.serve_without_the_servers()
+            self.survive_a_power_cut_and_a_crash_of_the_gateway()
+            self.compose("down")
+            self.up()
+            self.assertEqual([self.first.count(), self.second.count()], [self.written] * 2)
+
+    def serve_without_the_servers(self):
+        """The nodes keep their clients, but one that returns gets none."""
+        self.engine.call("kill", *map(container, SERVERS))
+        self.engine.call("kill", container("data-2"))
+        self.write_more()
+        self.engine.call("start", container("data-2"))
+        with self.counting():
+            end = time.monotonic() + 15
+            while time.monotonic() < end:
+                self.assertEqual(self.first.count(), self.written)
+            self.engine.call("start", *map(container, SERVERS))
+            self.wait_served_by(*NODES)
+
+    def follow_the_manuals_upgrade(self):
+        """The new image's gateway has another checksum."""
+        self.derive_image("localhost/next", "USER 0\nRUN echo next >>/usr/bin/influxd-gateway\nUSER 999:999")
+        self.environment["ALMANAC_IMAGE"] = "localhost/next"
+        block, = shell_blocks.extract((kit.TESTS.parent / "docs/containers.md").read_text(), "Upgrade")
+        docker = f'docker() {{ {kit.tool("docker-compose")} --env-file {os.devnull} "${{@:2}}"; }}\n'
+        self.complete("bash", "-c", docker + block.commands)
+        self.wait_served_by(*NODES)
+        for node in NODES:
+            self.in_node(node, '[[ $(</run/tools/influxd-gateway) == *next ]]')
+
+    def survive_a_power_cut_and_a_crash_of_the_gateway(self):
+        # Without the repair script, the node would not start again.
+        self.in_node("data-2", ": >/var/lib/influxdb/meta/client.json")
+        self.engine.call("restart", container("data-2"), container("setup"))
+        self.wait_served_by("data-2")
+        self.in_node("data-2", "test -w /proc/1/cwd")  # A repaired index needs that.
+        self.assertIn("killed", self.in_node("data-2", KILL_GATEWAY))
+        self.wait_served_by("data-2")
+
+
+class Upgrade(Project):
+    """From the files and the programs of 0.11.0, with the changelog's commands."""
+
+    def upgrade(self, *names):
+        folder = self.engine.folder
+        self.derive_image("localhost/released", "COPY influxd-* /usr/bin/", released.programs(released.VERSION_0_11))
+        kit.run("git", "-C", harness.ROOT, "archive", f"--output={folder}/files.tar", released.VERSION_0_11, "deploy")
+        kit.run("tar", "-C", folder, "-xf", folder / "files.tar")
+        current, self.files = self.files, [folder / "deploy" / name for name in names]
+        self.environment["ALMANAC_IMAGE"] = "localhost/released"
+        with self.running():
+            self.first.write_points()
+            self.files = current
+            del self.environment["ALMANAC_IMAGE"]
+            if "compose.gateways.yaml" in names:
+                self.compose("down", "--remove-orphans")
+            self.up()
+            self.wait_served_by(*NODES)
+            self.assertEqual([self.first.count(), self.second.count()], [100, 100])
+            self.assertEqual(pc.request(self.first.address, "GET", "/debug/vars")[0], 401)
+            self.keep_the_index_type_on_an_emptied_node()
+
+    def keep_the_index_type_on_an_emptied_node(self):
+        self.compose("down")
+        self.engine.call("volume", "rm", "almanac_data-2", "almanac_tools")
+        self.up()
+        self.wait_served_by(*NODES)
+        lines = f"next,name=a v=1 {WEEK}\nnext,name=b v=1 {WEEK}"
+        pc.wait_for("both nodes take a write to the next shard group",
+                    lambda: self.first.post("/write", lines, db="db", consistency="all")[0] == 204, 60, 1)
+        self.assertEqual(self.index_types(), [{"inmem"}, {"inmem"}])
+        self.first.query("DELETE FROM next WHERE \"name\" = 'a'")
+        self.assertEqual([(self.first.count(), self.first.count("next"), self.first.count()) for _ in NODES],
+                         [(100, 1, 100)] * 2)
+
+    def test_without_gateways(self):
+        self.upgrade("compose.yaml")
+
+    def test_with_gateways(self):
+        self.upgrade("compose.yaml", "compose.gateways.yaml")
 
 
 if __name__ == "__main__":

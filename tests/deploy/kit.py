@@ -15,7 +15,7 @@ import urllib.parse
 from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS / folder) for folder in ("cluster", "chaos", "docs", "image", "mission")]
+sys.path[:0] = [str(TESTS / folder) for folder in ("access", "cluster", "chaos", "docs", "image", "mission")]
 
 import harness  # noqa: E402,F401
 import data_node  # noqa: E402
@@ -62,7 +62,7 @@ def bare_layer(*others):
 def wrap_data_node(engine, tag):
     """Like the reference's public image, it runs as root and has an empty volume. It has no shell."""
     with tempfile.TemporaryDirectory() as context:
-        Path(context, "layer.tar").write_bytes(bare_layer("/bin/sleep"))  # For compose.gateways.yaml.
+        Path(context, "layer.tar").write_bytes(bare_layer("/bin/sleep"))  # For the Compose files of 0.11.0.
         Path(context, "Containerfile").write_text("FROM scratch\nADD layer.tar /\nVOLUME /var/lib/influxdb\n")
         engine.call("build", "--network=host", "--pull=never", "--layers=false", *podman.LIMITS, "-t", tag, context)
 

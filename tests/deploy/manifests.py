@@ -17,6 +17,7 @@ class Container:
     environment: dict
     volume_path: str
     probe: list
+    scripts_mount: str
 
 
 def load(*path):
@@ -34,13 +35,14 @@ def compose_containers(variables):
     for name, service in project["services"].items():
         if not name.startswith("meta-"):   # compose_test.py runs the whole file.
             continue
-        (volume, path), = (entry.split(":") for entry in service["volumes"])
+        (volume, path), (scripts, scripts_path, _) = (entry.split(":") for entry in service["volumes"])
         assert volume == name and volume in project["volumes"], "each server needs a volume of its own"
         kind, *probe = service["healthcheck"]["test"]
         assert kind == "CMD"
         environment = {key: re.sub(r"\$\{(\w+):([?-])([^}]*)\}", interpolate, value)
                        for key, value in service["environment"].items()}
-        containers.append(Container(name, service["entrypoint"], environment, path, probe))
+        containers.append(Container(name, service["entrypoint"], environment, path, probe,
+                                    f"{os.path.join(DEPLOY, scripts)}:{scripts_path}:ro"))
     return containers
 
 
