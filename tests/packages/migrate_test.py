@@ -98,6 +98,22 @@ class Migration(unittest.TestCase):
             self.form(data_node.Settings(), {})
             self.there_and_back({})
 
+    def test_an_open_server_needs_the_separate_step(self):
+        """Only the dry run sees the address that is open to the network."""
+        page = (shell_blocks.ROOT / "docs/migrate.md").read_text()
+        install, _, check, *_ = (block.commands for block in shell_blocks.extract(page, "Move to Almanac"))
+        with scenario.Cluster(0) as self.cluster:
+            self.form(data_node.Settings(), {})
+            host = self.hosts[0]
+
+            def run(commands):
+                return host.run(commands, {"meta1:8091": host.meta.http}, {"INFLUXDB_META_BIND_ADDRESS": ":8089"},
+                                self.packages)
+            run(install)
+            self.assertRaisesRegex(AssertionError, "accept the risk with allow-insecure", run, check)
+            run(re.search("`(echo .*ALLOW_INSECURE.*?)`", page)[1])
+            self.assertIn("Dry run passed", run(check))
+
     def test_with_tls_and_authentication(self):
         if not scenario.REAL:
             self.skipTest("runs with real data nodes; import_test and restore_test cover Almanac's side")

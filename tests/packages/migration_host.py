@@ -4,6 +4,7 @@
 
 The page's commands run in bash. Host names become loopback addresses, and /etc is the root's. `apt` and `systemctl` are
 recorded, and carried out here when the block has ended: with dpkg, and by starting and stopping processes.
+The hosts share this machine's network, so `close-port` does not run; tests/image/production_test.py runs it.
 """
 import json
 import os
@@ -22,6 +23,7 @@ record() { { env | grep ^INFLUXDB_ || true; printf '%s\\n' "$@"; } | paste -sd '
 apt() { record apt "$@"; }
 systemctl() { record systemctl "$@"; }
 runuser() { shift 3; "$@"; }
+close-port() { grep -c "^Meta Nodes"; }
 influxd-ctl() { command influxd-ctl $CTL_FLAGS "$@"; }
 """
 
@@ -56,7 +58,10 @@ class Host:
     def run(self, commands: str, addresses: Mapping[str, str], variables: Mapping[str, str], directory: Path) -> str:
         """Runs a block, answering y to a prompt. Returns its output."""
         commands = re.sub(r"meta\d:8091", lambda match: addresses[match[0]], commands)
-        commands = commands.replace(" /etc/", f" {self.root.path}/etc/")
+        commands = re.sub(r"(?<=[ >])/etc/", f"{self.root.path}/etc/", commands)
+        for script in re.findall(r"/(usr/\S+/close-port)", commands):
+            assert os.access(self.root.path / script, os.X_OK), script
+            commands = commands.replace("/" + script, "close-port")
         record = self.root.path / "record"
         record.write_text("")
         environment = {"PATH": f"{self.root.path}/usr/bin:{os.defpath}", "RECORD": str(record), "CTL_FLAGS": "",
