@@ -46,7 +46,7 @@ class Orchestrator:
             os.chown(os.path.join(self.root, name), podman.USER, podman.USER)
 
     def run_command(self, container):
-        options = ["--entrypoint=" + container.command[0],
+        options = ["--entrypoint=" + container.command[0], "--volume=" + container.scripts_mount,
                    "--volume=%s/%s:%s" % (self.root, container.name, container.volume_path)]
         return self.podman.run_command(container.name, container.command[1:], environment=container.environment,
                                        namespace=self.network.namespace(self.places[container.name]), options=options)
