@@ -35,6 +35,7 @@ almanac_archive(Boost::json ${unpacked}/libboost_json.a DEPS ${unpacked}/libboos
 foreach(name crypt deflate snappy xxhash)
   almanac_archive(PkgConfig::${name} ${unpacked}/lib${name}.a)
 endforeach()
+almanac_archive(EXPAT::EXPAT ${unpacked}/libexpat.a)
 almanac_archive(ZLIB::ZLIB ${unpacked}/libz.a)
 almanac_archive(OpenSSL::Crypto ${built}/libcrypto.a)
 almanac_archive(OpenSSL::SSL ${built}/libssl.a DEPS OpenSSL::Crypto)

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "apps/version.h"
+#include "base/limits.h"
 #include "base/go/go_flags.h"
 #include "base/journal.h"
 #include "base/log.h"
@@ -55,7 +56,6 @@ Usage: influxd-gateway run [flags]
 
 The gateway listens only while the node does. See docs/gateway.md.
 )";
-constexpr std::uint64_t kConfigBytesMax = 16U << 20U;
 
 struct Flags {
   std::string config;
@@ -83,7 +83,7 @@ Result<server::NodeConfig> LoadNodeConfig(const Flags& flags, FileSystem& files)
     if (path.empty() && ::access(usual.c_str(), F_OK) == 0) path = usual;
   }
   const Result<std::string> text =
-      path.empty() || path == "/dev/null" ? "" : ReadNamedFile(files, path, kConfigBytesMax);
+      path.empty() || path == "/dev/null" ? "" : ReadNamedFile(files, path, limits::kTomlFileBytesMax);
   if (!text) return Annotate(text.error(), "-config");
   Result<server::NodeConfig> config = server::ReadNodeConfig(*text, Variable);
   if (!config) return Annotate(config.error(), "configuration " + path);

@@ -3,8 +3,6 @@
 #include "apps/influxd_meta/command_line.h"
 
 #include <algorithm>
-#include <fstream>
-#include <sstream>
 #include <utility>
 
 #include <pwd.h>
@@ -12,6 +10,9 @@
 #include <unistd.h>
 
 #include "base/go/go_flags.h"
+#include "base/limits.h"
+#include "base/os/named_file.h"
+#include "base/os/posix_file_system.h"
 #include "config/risks.h"
 #include "http/url.h"
 
@@ -51,15 +52,11 @@ std::string FindConfigFile(const ServerFlags& flags, const server::Environment& 
 }
 
 Result<std::string> ReadText(const std::string& path) {
-  // One opens like a file, and reads like an empty one.
   if (IsDirectory(path)) {
     return Fail(ErrorCode::kInvalid, path + " is a directory; name the file in it");
   }
-  std::ifstream in(path, std::ios::binary);
-  if (!in) return Fail(ErrorCode::kNotFound, "open " + path + ": no such file, or not readable");
-  std::ostringstream out;
-  out << in.rdbuf();
-  return out.str();
+  PosixFileSystem files;
+  return ReadNamedFile(files, path, limits::kTomlFileBytesMax);
 }
 
 void DeclareImportFlags(GoFlags& parser, ImportFlags& flags, bool& uses_tls) {

@@ -46,8 +46,7 @@ Result<wire::Backup> ReadSource(ImportSource source, const ImportFlags& flags,
 Result<wire::Backup> ReadFromServer(const ImportFlags& flags, const server::MetaConfig& meta,
                                     const OfflineEnvironment& environment) {
   const std::string& file = flags.user.empty() ? flags.secret_file : flags.password_file;
-  Result<credentials::SavedCredential> credential =
-      credentials::SavedCredential{meta.internal_shared_secret, std::nullopt};
+  Result<std::string> credential = meta.internal_shared_secret;
   if (!file.empty()) credential = credentials::ReadCredential(environment.files, file);
   if (!credential) {
     return Annotate(credential.error(), flags.user.empty() ? "-secret-file" : "-pwd-file");
@@ -63,21 +62,10 @@ Result<wire::Backup> ReadFromServer(const ImportFlags& flags, const server::Meta
   }
   const auto client = http::Client::Create(environment.clock, options);
   if (!client) return tl::unexpected(client.error());
-  const auto read_with = [&](const std::string& value) {
-    SourceOptions source{flags.from, uses_tls,
-                         SourceAuthorization(flags, value, environment.clock)};
-    return ReadSource(ImportSource(std::move(source), **client, environment.clock), flags,
-                      environment);
-  };
-  auto backup = read_with(credential->value);
-  const auto is_refused = [&backup] {
-    return !backup && backup.error().code == ErrorCode::kUnauthenticated;
-  };
-  const std::optional<std::string> verbatim = credential->verbatim;
-  if (!is_refused() || !verbatim) return backup;
-  backup = read_with(*verbatim);
-  if (!is_refused()) environment.caller.Tell("warning: " + credentials::VerbatimWarning(file));
-  return backup;
+  SourceOptions source{flags.from, uses_tls,
+                       SourceAuthorization(flags, *credential, environment.clock)};
+  return ReadSource(ImportSource(std::move(source), **client, environment.clock), flags,
+                    environment);
 }
 
 /// Checks the meta directory or, if it is missing, the directory in which it would be created.

@@ -7,11 +7,14 @@
 #include <set>
 #include <utility>
 
+#include <boost/json.hpp>
+
 #include "admin/console.h"
 #include "admin/remove_meta_node.h"
 #include "almanac/meta_client.h"
 #include "base/limits.h"
 #include "base/os/thread.h"
+#include "base/text/valid_utf8.h"
 #include "http/dry_run.h"
 #include "http/error_body.h"
 
@@ -27,10 +30,8 @@ constexpr std::size_t kConnectionsMax = 256;
 constexpr std::chrono::seconds kOpenTimeout{5};
 constexpr std::chrono::seconds kShowTimeout{10};
 
-std::string JsonList(const std::vector<std::string>& texts) {
-  std::string out;
-  for (const std::string& text : texts) out += (out.empty() ? "" : ",") + http::JsonQuote(text);
-  return "[" + out + "]";
+std::string AdminJson(const boost::json::object& object) {
+  return ValidUtf8(boost::json::serialize(object));
 }
 
 int StatusOf(ClientErrorCode code) { return code == ClientErrorCode::kUnauthorized ? 401 : 503; }
@@ -129,8 +130,7 @@ void AdminService::Parts::FailRemoval(const ExchangePtr& exchange,
     response.headers.Set(http::kErrorKindHeader, http::HeaderValue(error.kind));
   }
   if (!error.cause.empty()) {
-    response.body = http::Body("{\"error\":" + http::JsonQuote(error.message) +
-                               ",\"cause\":" + http::JsonQuote(error.cause) + "}\n");
+    response.body = http::Body(AdminJson({{"error", error.message}, {"cause", error.cause}}) + "\n");
   }
   exchange->Respond(std::move(response));
 }
@@ -242,8 +242,9 @@ void AdminService::Parts::RemoveMeta(const ExchangePtr& exchange, const std::str
                                                     [this](Duration span) { return Pause(span); }});
     if (removed) {
       Reply(exchange, 200,
-            "{\"removed\":" + http::JsonQuote(request->address) + ",\"steps\":" +
-                JsonList(removed->steps) + ",\"warnings\":" + JsonList(removed->warnings) + "}");
+            AdminJson({{"removed", request->address},
+                       {"steps", boost::json::value_from(removed->steps)},
+                       {"warnings", boost::json::value_from(removed->warnings)}}));
     } else {
       FailRemoval(exchange, removed.error());
     }

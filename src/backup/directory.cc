@@ -19,18 +19,6 @@ constexpr std::size_t kStampLength = 16;
 constexpr std::size_t kFoldersSearchedMax = 100;
 constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 
-/// Removes a byte-order mark, and changes CRLF back to LF. Every portable `.meta` file begins with
-/// a line feed, the tag of its first field, so a leading CRLF shows that the file was converted.
-void UndoTextConversion(std::string* bytes) {
-  if (bytes->starts_with(kByteOrderMark)) bytes->erase(0, kByteOrderMark.size());
-  if (!bytes->starts_with("\r\n")) return;
-  std::size_t kept = 0;
-  for (std::size_t i = 0; i < bytes->size(); ++i) {
-    if (bytes->compare(i, 2, "\r\n") != 0) (*bytes)[kept++] = (*bytes)[i];
-  }
-  bytes->resize(kept);
-}
-
 bool LooksLikeManifest(const StoredFile& file) {
   return file.name.ends_with(kManifestEnding) && !file.name.starts_with('.') &&
          file.kind != FileKind::kDirectory;
@@ -139,10 +127,8 @@ Result<std::string> ReadMetaFile(Store& store, const MetaEntry& meta) {
   Result<std::string> bytes = store.Read(meta.file_name, kMetaFileBytesMax);
   if (!bytes) return bytes;
   const std::string conversion = DescribeConversion(*bytes);
-  const bool is_converted = bytes->starts_with("\r\n") || bytes->starts_with(kByteOrderMark);
-  UndoTextConversion(&*bytes);
   const bool is_intact = meta.sha256.empty()
-                             ? !is_converted || wire::DecodePortableBackup(*bytes, path)
+                             ? conversion.empty() || wire::DecodePortableBackup(*bytes, path)
                              : Sha256::Of(*bytes) == meta.sha256;
   if (is_intact) return bytes;
   return Fail(

@@ -279,16 +279,18 @@ Status FeedManifest(tsm::Source& source, std::uint64_t size, ManifestParser& par
     };
     chunk = mark;
     if (Status filled = read(kManifestChunkBytes); !filled) return filled;
-    if (is_first && chunk.size() > 1) {
-      if (chunk[0] == '\xff' || chunk[1] == '\0') mark = "\xff\xfe";
-      if (chunk[0] == '\xfe' || chunk[0] == '\0') mark = "\xfe\xff";
+    if (is_first && (chunk.starts_with("\xff\xfe") || chunk.starts_with("\xfe\xff"))) {
+      mark = chunk.substr(0, 2);
     }
     const bool ends_inside_pair =
         !mark.empty() && (chunk[chunk.size() - (mark[0] == '\xff' ? 1 : 2)] & 0xfc) == 0xd8;
     Status added = ends_inside_pair ? read(2) : Status();
     if (added && (is_first || !mark.empty())) {
       Result<std::string> decoded = DecodeSavedText(chunk);
-      if (!decoded) return Fail(ErrorCode::kCorrupt, "the file is not a backup manifest");
+      if (!decoded) {
+        return Fail(ErrorCode::kCorrupt,
+                    "the file is not a backup manifest: " + decoded.error().message);
+      }
       chunk = std::move(*decoded);
     }
     if (added) added = parser.Add(chunk);

@@ -89,7 +89,7 @@ TEST(Manifest, SurvivesTheConversionsOfText) {
   const std::string text = EncodeManifest(manifest);
   std::string indented;
   std::string little = "\xff\xfe";
-  std::string big;
+  std::string big = "\xfe\xff";
   for (const char c : text) {
     indented += c == ',' || c == '[' || c == '\n' ? c + std::string("\r\n\t") : std::string(1, c);
     little += {c, '\0'};

@@ -143,4 +143,7 @@ inline constexpr std::chrono::seconds kReservationTime{10};
 inline constexpr std::chrono::seconds kHandoverTimeout{2};
 inline constexpr std::chrono::seconds kStaleReadAfter{10};
 
+/// A configuration or profile file.
+inline constexpr std::size_t kTomlFileBytesMax = kMiB;
+
 }  // namespace almanac::limits

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <utility>
 
+#include <boost/locale/encoding_utf.hpp>
+
 #include "base/text/saved_text.h"
 #include "base/text/valid_utf8.h"
 
@@ -17,13 +19,6 @@ namespace {
 constexpr int kNodeTomlDepthMax = 200;
 /// Each setting has a copy of its section's name. The node has no section with a longer one.
 constexpr std::size_t kSectionNameBytesMax = 64;
-
-void AppendCodePoint(std::uint32_t code, std::string* out) {
-  unsigned more = 0;
-  for (const std::uint32_t first : {0x80U, 0x800U, 0x10000U}) more += code >= first ? 1 : 0;
-  *out += static_cast<char>((more == 0 ? 0 : 0xFF80U >> more) | code >> (6 * more));
-  while (more-- > 0) *out += static_cast<char>(0x80U | (code >> (6 * more) & 0x3FU));
-}
 
 /// The first error discards the rest of the text, which ends every loop.
 class NodeTomlParser {
@@ -147,7 +142,7 @@ class NodeTomlParser {
     if (std::from_chars(digits.begin(), digits.end(), code, 16).ptr != digits.end()) {
       return Reject("hexadecimal digits in the escape");
     }
-    AppendCodePoint(code, out);
+    *out += boost::locale::conv::utf_to_utf<char>(std::u32string(1, code));
   }
 
   /// Skips space and comments, and returns whether any text is left.
@@ -188,10 +183,8 @@ class NodeTomlParser {
 }  // namespace
 
 Result<std::vector<NodeSetting>> ParseNodeToml(std::string_view bytes) {
-  // The node takes a zero byte after a value for the end of the file.
-  return DecodeSavedText(bytes).and_then([](std::string_view text) {
-    return NodeTomlParser(text.substr(0, text.find('\0'))).Parse();
-  });
+  return DecodeSavedText(bytes).and_then(
+      [](std::string_view text) { return NodeTomlParser(text).Parse(); });
 }
 
 }  // namespace almanac::server

@@ -3,7 +3,7 @@
 #include "credentials/saved_credential.h"
 
 #include <cstdint>
-#include <utility>
+#include <string_view>
 
 #include "base/limits.h"
 #include "base/os/named_file.h"
@@ -27,25 +27,12 @@ std::string_view WithoutBlankLines(std::string_view text) {
 
 }  // namespace
 
-SavedCredential ParseCredential(std::string_view bytes) {
-  std::string verbatim(bytes);
-  if (verbatim.ends_with('\n')) verbatim.pop_back();
-  if (verbatim.ends_with('\r')) verbatim.pop_back();
-  const auto text = DecodeSavedText(bytes);
-  if (!text || WithoutBlankLines(*text) == verbatim) return {std::move(verbatim), std::nullopt};
-  return {std::string(WithoutBlankLines(*text)), std::move(verbatim)};
-}
-
-Result<SavedCredential> ReadCredential(FileSystem& files, const std::string& path) {
+Result<std::string> ReadCredential(FileSystem& files, const std::string& path) {
   const auto bytes = ReadNamedFile(files, path, kCredentialFileBytesMax);
   if (!bytes) return tl::unexpected(bytes.error());
-  return ParseCredential(*bytes);
-}
-
-std::string VerbatimWarning(const std::string& path) {
-  return "the server accepts " + path +
-         " only with its byte-order mark or blank lines, which were stored as part of the password "
-         "or secret; set that password or secret again";
+  const auto text = DecodeSavedText(*bytes);
+  if (!text) return Annotate(text.error(), path);
+  return std::string(WithoutBlankLines(*text));
 }
 
 }  // namespace almanac::credentials

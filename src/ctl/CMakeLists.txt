@@ -23,7 +23,7 @@ almanac_library(ctl
           commands/maintenance.cc commands/placement.cc
           usage/measurements.cc usage/usage_command.cc usage/usage_text.cc output/wrapped_text.cc
   DEPS almanac_backup almanac_datanode almanac_credentials almanac_http_client almanac_http_identify
-  PRIVATE_DEPS almanac almanac_http_json almanac_model almanac_server_config almanac_wire Boost::json)
+  PRIVATE_DEPS almanac almanac_http_json almanac_model almanac_server_config almanac_wire)
 almanac_test(ctl_test PROGRAM tool_tests
   SOURCES commands/config_test.cc output/metadata_changes_test.cc next_steps_test.cc prompt_input_test.cc commands/removals_test.cc run_test.cc output/table_test.cc
           connection/shard_reader_test.cc output/progress_report_test.cc status/command_test.cc

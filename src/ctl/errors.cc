@@ -167,7 +167,7 @@ int PrintError(const Invocation& invocation, std::string_view command, const Com
     fields.Text("command", command).Text("cause", error.message).TextIfAny("node", error.node);
     if (error.status != 0) fields.Number("status", static_cast<std::uint64_t>(error.status));
     fields.TextIfAny("next", error.next);
-    err << JsonObject().Raw("error", fields.ToString()).ToString() << "\n";
+    err << JsonObject().Put("error", fields.json()).ToString() << "\n";
     if (error.exit_status != 0) return error.exit_status;
     return error.is_usage ? 2 : 1;
   }

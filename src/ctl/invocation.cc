@@ -1,6 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 #include "ctl/invocation.h"
+#include "http/json_fields.h"
 
 #include <algorithm>
 #include <mutex>
@@ -59,7 +60,9 @@ void Invocation::Report(std::string_view text, const JsonObject& fields) {
 
 void Invocation::Extend(const JsonObject& fields) {
   if (answer_.empty() || fields.empty()) return;
-  answer_.replace(answer_.size() - 1, 1, "," + fields.ToString().substr(1));
+  boost::json::object answer = http::ParseJsonObject(answer_);
+  for (const auto& field : fields.json()) answer[field.key()] = field.value();
+  answer_ = JsonTextOf(answer);
 }
 
 std::string Invocation::Repeat(std::string_view command) const {

@@ -57,8 +57,6 @@ struct GlobalFlags {
   std::vector<std::string> named = {};  ///< The flags that a suggested command repeats.
   /// By flag name: where a value that is not the default comes from, as `config` shows it.
   std::map<std::string, std::string, std::less<>> sources = {};
-  /// credentials::SavedCredential::verbatim of the file that the authentication method uses.
-  std::optional<std::string> verbatim_credential = {};
 };
 
 [[nodiscard]] const FlagTable<GlobalFlags>& GlobalFlagTable();
@@ -373,8 +371,7 @@ class Invocation {
                                                            http::ClientRequest request);
   /// A server of `route`, other than `silent`, that says that it leads; empty if there is none.
   [[nodiscard]] std::string FindOtherLeader(const std::string& silent, const ClusterRoute& route);
-  /// SendOnce(). After the first 401, it also tries the verbatim bytes of the credential's file,
-  /// and warns of what may be wrong with that file.
+  /// SendOnce(). After the first 401, it warns of anything odd about the credential's file.
   [[nodiscard]] Result<http::ClientResponse> SendAuthorized(const Question& question,
                                                             const Hop& hop);
   [[nodiscard]] Result<std::string> FollowRedirect(const http::ClientResponse& response,

@@ -73,6 +73,7 @@ struct Client::Call {
 struct Client::Reply {
   http::ClientResponse response;
   std::string code;  ///< The code in an error's body, such as "NoSuchKey".
+  XmlElement xml{};  ///< Of a refusal, and of a call with a required element.
 };
 
 Client::Client(const Clock& clock, Random& random, std::unique_ptr<http::Sender> sender,
@@ -93,7 +94,7 @@ tl::unexpected<Error> Client::Failure(const Call& call, const std::string& cause
 std::string Client::DescribeRefusal(const Reply& reply, const Credentials& credentials) const {
   const http::ClientResponse& response = reply.response;
   std::string text = reply.code;
-  if (const std::string message = XmlText(response.body, "Message"); !message.empty()) {
+  if (const std::string message = reply.xml.TextOf("Message"); !message.empty()) {
     text += ": " + message.substr(0, message.find_last_not_of('.') + 1);
   }
   const std::string region(response.headers.Get("x-amz-bucket-region").value_or(""));
@@ -157,11 +158,10 @@ Result<Client::Reply> Client::Send(const Call& call, const CallOptions& options)
       const int status = reply.response.status;
       const bool is_ok = status >= 200 && status < 300;
       // The completion of an upload can fail after the server has sent the status 200.
-      if (is_ok && (call.required_element.empty() ||
-                    !XmlElements(reply.response.body, call.required_element).empty())) {
-        return reply;
-      }
-      reply.code = XmlText(reply.response.body, "Code");
+      if (is_ok && call.required_element.empty()) return reply;
+      reply.xml = ParseXml(reply.response.body);
+      if (is_ok && reply.xml.name == call.required_element) return reply;
+      reply.code = reply.xml.TextOf("Code");
       if (!reply.code.empty() && reply.code == call.tolerated_code) return reply;
       if (status == 416 && call.download_bytes > 0) return reply;
       is_transient = is_ok || std::ranges::count(kTransientStatuses, status) > 0 ||
@@ -197,22 +197,22 @@ Result<Listing> Client::List(const std::string& prefix, const CallOptions& optio
   while (tokens.size() <= kPagesMax) {
     const Result<Reply> reply = Send(call, options);
     if (!reply) return tl::unexpected(reply.error());
-    const std::string& xml = reply->response.body;
-    for (const std::string_view entry : XmlElements(xml, "Contents")) {
-      std::string key = XmlText(entry, "Key");
-      const std::optional<std::uint64_t> size = ParseUnsigned(XmlText(entry, "Size"));
-      const auto modified = ParseGoTime(XmlText(entry, "LastModified")).value_or(std::nullopt);
+    const XmlElement& xml = reply->xml;
+    for (const XmlElement* entry : xml.All("Contents")) {
+      std::string key = entry->TextOf("Key");
+      const std::optional<std::uint64_t> size = ParseUnsigned(entry->TextOf("Size"));
+      const auto modified = ParseGoTime(entry->TextOf("LastModified")).value_or(std::nullopt);
       if (!size || !key.starts_with(prefix)) return Failure(call, "the listing is malformed");
       if (key.find('/', prefix.size()) != key.npos) continue;
       listing.objects.push_back(
-          {std::move(key), *size, modified.value_or(WallTime()), XmlText(entry, "StorageClass")});
+          {std::move(key), *size, modified.value_or(WallTime()), entry->TextOf("StorageClass")});
     }
-    for (const std::string_view entry : XmlElements(xml, "CommonPrefixes")) {
-      std::string folder = XmlText(entry, "Prefix");
+    for (const XmlElement* entry : xml.All("CommonPrefixes")) {
+      std::string folder = entry->TextOf("Prefix");
       if (folder.starts_with(prefix)) listing.folders.push_back(std::move(folder));
     }
-    if (XmlText(xml, "IsTruncated") != "true") return listing;
-    const std::string token = XmlText(xml, "NextContinuationToken");
+    if (xml.TextOf("IsTruncated") != "true") return listing;
+    const std::string token = xml.TextOf("NextContinuationToken");
     if (!tokens.insert(token).second) break;
     call.request.query["continuation-token"] = token;
   }
@@ -282,7 +282,7 @@ Result<Upload> Client::BeginUpload(const std::string& key) {
                   .request = {"POST", key, {{"uploads", ""}}, settings_.encryption_headers},
                   .required_element = "UploadId"};
   return Send(call, {}).map(
-      [&key](const Reply& reply) { return Upload{key, XmlText(reply.response.body, "UploadId")}; });
+      [&key](const Reply& reply) { return Upload{key, reply.xml.TextOf("UploadId")}; });
 }
 
 Result<std::string> Client::PutPart(const Upload& upload, std::size_t number, const Body& body,
@@ -345,9 +345,9 @@ Result<std::vector<Upload>> Client::ListUploads(const std::string& prefix) {
   while (markers.size() <= kPagesMax) {
     const Result<Reply> reply = Send(call, {});
     if (!reply) return tl::unexpected(reply.error());
-    const std::string& xml = reply->response.body;
-    for (const std::string_view entry : XmlElements(xml, "Upload")) {
-      Upload upload{XmlText(entry, "Key"), XmlText(entry, "UploadId")};
+    const XmlElement& xml = reply->xml;
+    for (const XmlElement* entry : xml.All("Upload")) {
+      Upload upload{entry->TextOf("Key"), entry->TextOf("UploadId")};
       // Without an id, the request that aborts the upload could delete the object.
       if (upload.key.starts_with(prefix) && !upload.id.empty())
         uploads.push_back(std::move(upload));
@@ -359,9 +359,9 @@ Result<std::vector<Upload>> Client::ListUploads(const std::string& prefix) {
       call.request.query["prefix"].clear();
       continue;
     }
-    if (XmlText(xml, "IsTruncated") != "true") return uploads;
+    if (xml.TextOf("IsTruncated") != "true") return uploads;
     const auto [marker, is_new] =
-        markers.emplace(XmlText(xml, "NextKeyMarker"), XmlText(xml, "NextUploadIdMarker"));
+        markers.emplace(xml.TextOf("NextKeyMarker"), xml.TextOf("NextUploadIdMarker"));
     if (!is_new) break;
     call.request.query["key-marker"] = marker->first;
     call.request.query["upload-id-marker"] = marker->second;

@@ -167,12 +167,24 @@ TEST(S3Location, HasABucketAndAPrefixThatNoClientRewrites) {
   EXPECT_FALSE(ParseLocation("b/" + std::string(900, 'x')));
 }
 
-TEST(S3Xml, FindsOnlyWholeElementsOfExactlyThatName) {
-  EXPECT_THAT(XmlElements("<KeyCount>2</KeyCount><Key a='b'>x</Key><Key/><Key>cut</Ke", "Key"),
-              ElementsAre("x", ""));
-  EXPECT_THAT(XmlElements("<Key", "Key"), ElementsAre());
-  EXPECT_EQ(XmlText("<K>&amp;lt;&#34;&#xe9;&#x20AC;&#128512;&#x110000;&no;&</K>", "K"),
-            "&lt;\"é€😀&#x110000;&no;&");
+TEST(S3Xml, ReadsTheChildrenOfExactlyThatName) {
+  const XmlElement root = ParseXml(
+      " \n<?xml version=\"1.0\"?><R xmlns='x'><KeyCount>2</KeyCount><Key a='b'>&amp;lt;&#34;&#xe9;"
+      "&#128512;<![CDATA[<Key>]]></Key><Key/><Owner><Key>inner</Key></Owner></R>");
+  EXPECT_EQ(root.name, "R");
+  EXPECT_EQ(root.All("Key").size(), 2U);
+  EXPECT_EQ(root.TextOf("Key"), "&lt;\"é😀<Key>");
+}
+
+TEST(S3Xml, RefusesCutDeepAndExpandingDocuments) {
+  std::string deep;
+  for (const std::string_view tag : {"<a>", "</a>"}) {
+    for (int i = 0; i < 100'000; ++i) deep += tag;
+  }
+  for (const std::string& xml : {std::string("<R><Key>cut</Key>"), std::string(), deep,
+                                 std::string("<!DOCTYPE R [<!ENTITY e 'x'>]><R>&e;</R>")}) {
+    EXPECT_EQ(ParseXml(xml).name, "") << xml.substr(0, 50);
+  }
 }
 
 }  // namespace

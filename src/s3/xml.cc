@@ -2,66 +2,66 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/xml.h"
 
-#include <array>
-#include <charconv>
-#include <optional>
+#include <algorithm>
+#include <climits>
+#include <memory>
 #include <utility>
+
+#include <expat.h>
 
 namespace almanac::s3 {
 namespace {
 
-constexpr std::size_t kEntityBytesMax = 10;
-constexpr std::array<std::pair<std::string_view, char>, 5> kEntities = {
-    {{"amp", '&'}, {"lt", '<'}, {"gt", '>'}, {"quot", '"'}, {"apos", '\''}}};
+constexpr std::size_t kXmlDepthMax = 16;
 
-/// Decodes "amp", "#34" or "#x22" to UTF-8.
-std::optional<std::string> DecodeEntity(std::string_view name) {
-  for (const auto& [known, character] : kEntities) {
-    if (name == known) return std::string(1, character);
-  }
-  if (!name.starts_with('#')) return std::nullopt;
-  const bool is_hex = name.starts_with("#x");
-  name.remove_prefix(is_hex ? 2 : 1);
-  unsigned code = 0;
-  const auto [end, error] = std::from_chars(name.begin(), name.end(), code, is_hex ? 16 : 10);
-  if (error != std::errc() || end != name.end() || code > 0x10ffff) return std::nullopt;
-  if (code < 0x80) return std::string(1, static_cast<char>(code));
-  std::string bytes;
-  unsigned first_max = 0x3f;  // The largest value that the first byte has room for.
-  for (; code > first_max; code >>= 6, first_max >>= 1) {
-    bytes.insert(0, 1, static_cast<char>(0x80 | (code & 0x3f)));
-  }
-  return static_cast<char>(~first_max << 1 | code) + bytes;
-}
+struct XmlReading {
+  XML_Parser parser;
+  std::vector<XmlElement> open{1};  ///< The first one stands for the document.
+
+  static XmlReading& Of(void* data) { return *static_cast<XmlReading*>(data); }
+};
 
 }  // namespace
 
-std::vector<std::string_view> XmlElements(std::string_view xml, std::string_view name) {
-  const std::string open = "<" + std::string(name);
-  const std::string close = "</" + std::string(name) + ">";
-  std::vector<std::string_view> contents;
-  for (std::size_t at = 0; (at = xml.find(open, at)) != xml.npos;) {
-    at += open.size();
-    if (xml.substr(at, 1).find_first_of("> \t\r\n/") == xml.npos) continue;
-    const std::size_t tag_end = xml.find('>', at);
-    if (tag_end == xml.npos) break;
-    at = xml[tag_end - 1] == '/' ? tag_end + 1 : xml.find(close, tag_end);
-    if (at == xml.npos) break;
-    contents.push_back(xml.substr(tag_end + 1, at - tag_end - 1));
+std::vector<const XmlElement*> XmlElement::All(std::string_view child) const {
+  std::vector<const XmlElement*> found;
+  for (const XmlElement& each : children) {
+    if (each.name == child) found.push_back(&each);
   }
-  return contents;
+  return found;
 }
 
-std::string XmlText(std::string_view xml, std::string_view name) {
-  const std::vector<std::string_view> elements = XmlElements(xml, name);
-  std::string text;
-  for (std::string_view rest = elements.empty() ? "" : elements.front(); !rest.empty();) {
-    const std::size_t end = rest[0] == '&' ? rest.substr(0, kEntityBytesMax).find(';') : rest.npos;
-    const auto decoded = end == rest.npos ? std::nullopt : DecodeEntity(rest.substr(1, end - 1));
-    text += decoded ? std::string_view(*decoded) : rest.substr(0, 1);
-    rest.remove_prefix(decoded ? end + 1 : 1);
-  }
-  return text;
+std::string XmlElement::TextOf(std::string_view child) const {
+  const auto found = std::ranges::find(children, child, &XmlElement::name);
+  return found == children.end() ? "" : found->text;
+}
+
+XmlElement ParseXml(std::string_view xml) {
+  // A server sends white space to keep a slow request alive.
+  xml.remove_prefix(std::min(xml.find_first_not_of(" \t\r\n"), xml.size()));
+  const std::unique_ptr<XML_ParserStruct, decltype(&XML_ParserFree)> parser(
+      XML_ParserCreate(nullptr), XML_ParserFree);
+  if (!parser || xml.size() > INT_MAX) return {};
+  XmlReading reading{parser.get()};
+  XML_SetUserData(parser.get(), &reading);
+  XML_SetStartDoctypeDeclHandler(parser.get(), [](void* data, const char*, const char*, const char*,
+                                                  int) { XML_StopParser(XmlReading::Of(data).parser, XML_FALSE); });
+  XML_SetStartElementHandler(parser.get(), [](void* data, const char* name, const char**) {
+    XmlReading& at = XmlReading::Of(data);
+    at.open.push_back({name});
+    if (at.open.size() > kXmlDepthMax) XML_StopParser(at.parser, XML_FALSE);
+  });
+  XML_SetCharacterDataHandler(parser.get(), [](void* data, const char* text, int size) {
+    XmlReading::Of(data).open.back().text.append(text, static_cast<std::size_t>(size));
+  });
+  XML_SetEndElementHandler(parser.get(), [](void* data, const char*) {
+    std::vector<XmlElement>& open = XmlReading::Of(data).open;
+    open[open.size() - 2].children.push_back(std::move(open.back()));
+    open.pop_back();
+  });
+  const bool is_whole =
+      XML_Parse(parser.get(), xml.data(), static_cast<int>(xml.size()), XML_TRUE) == XML_STATUS_OK;
+  return is_whole ? std::move(reading.open.at(0).children.at(0)) : XmlElement();
 }
 
 std::string XmlEscape(std::string_view text) {

@@ -1,9 +1,9 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds elements in the responses of S3, in which no element contains another of the same name.
+// Reads the XML with which S3 responds.
 //
-// Layer: s3. Pure functions. They do not recurse, and take linear time for any input.
+// Layer: s3. Pure.
 #pragma once
 
 #include <string>
@@ -12,11 +12,20 @@
 
 namespace almanac::s3 {
 
-/// Returns the raw content of each complete element `name`, at any depth.
-[[nodiscard]] std::vector<std::string_view> XmlElements(std::string_view xml,
-                                                        std::string_view name);
-/// Returns the decoded text of the first such element, or an empty string.
-[[nodiscard]] std::string XmlText(std::string_view xml, std::string_view name);
+struct XmlElement {
+  std::string name{};
+  std::string text{};
+  std::vector<XmlElement> children{};
+
+  /// The children of that name.
+  [[nodiscard]] std::vector<const XmlElement*> All(std::string_view child) const;
+  /// The text of the first such child, or an empty string.
+  [[nodiscard]] std::string TextOf(std::string_view child) const;
+};
+
+/// Returns the root. It is empty unless `xml` is a whole document without a DOCTYPE, and no deeper
+/// than those of S3.
+[[nodiscard]] XmlElement ParseXml(std::string_view xml);
 [[nodiscard]] std::string XmlEscape(std::string_view text);
 
 }  // namespace almanac::s3

@@ -100,6 +100,20 @@ class NamedFiles(WithCluster):
                             ("/dev/zero", "limit of 65536 bytes")):
             self.assert_refused(self.ctl("-secret-file", path, "show"), "-secret-file", path, cause)
 
+    def test_settings_beyond_their_limits_are_refused_by_every_reader(self):
+        (self.folder / "influxd-ctl").mkdir()
+        profiles = self.folder / "influxd-ctl/profiles.toml"
+        dots = "a." * 40000 + "a"
+        for text, cause in ((f"{dots} = 1", "at most 16 parts"), (f"[{dots}]", "at most 16 parts"),
+                            ("a = {" + '"b".' * 40000 + "c = 1}", "at most 16 parts"),
+                            ("#" * 2**20 + "\n", "limit of 1048576 bytes"), ("a\0=\0", "byte-order mark")):
+            profiles.write_text(text)
+            self.assert_refused(self.ctl("check-config", profiles), profiles)
+            self.assert_refused(run("config", "-config", profiles, program="influxd-meta"), profiles, cause)
+            done = run("-profile", "a", "config", env={"XDG_CONFIG_HOME": os.fspath(self.folder)})
+            self.assertIn(cause, done.stderr)
+        self.assert_refused(run("config", "-config", "/dev/zero", program="influxd-meta"), "limit of 1048576 bytes")
+
 
 class Credentials(WithCluster):
     def test_a_secret_passes_in_every_form(self):
@@ -124,21 +138,12 @@ class Credentials(WithCluster):
         for content, cause in ((b"one\ntwo\n", "more than one line"), (b"word \r\n", "white space"),
                                (b"\xef\xbb\xbf\r\n", "is empty"), (b"caf\xe9\n", "UTF-8"), (b"x" * 73, "72 bytes"),
                                (b"word\x1a", "control"), ("wo\u200brd".encode(), "invisible"),
-                               ("word".encode("utf-32"), "control"), ("word".encode("utf-16")[:-1], "control")):
+                               ("word".encode("utf-32"), "UTF-32"), ("word".encode("utf-16")[:-1], "UTF-16"),
+                               ("word".encode("utf-16-le"), "without a byte-order mark")):
             with self.subTest(content):
                 self.file.write_bytes(content)
                 self.assert_refused(self.admin("user", "passwd", "ann", "-new-pwd-file", self.file), self.file, cause)
         self.assertEqual(harness.state_of(self.node), before)
-
-    def test_a_password_that_was_stored_with_its_mark_works_with_a_warning(self):
-        for stored in ("\ufeffword", "word\n"):
-            self.root.must("user", "change-password", "ann", password=stored)
-            self.file.write_text(stored + "\n", encoding="utf-8")
-            done = self.ctl("-user", "ann", "-pwd-file", self.file, "show")
-            self.assertEqual(done.returncode, 0, done.stderr)
-            self.assertEqual(done.stderr.count(f"warning: the server accepts {self.file} only"), 1)
-            done = self.run_import("-dry-run", "-from", self.node.http, "-user", "ann", "-pwd-file", self.file)
-            self.assertIn(f"warning: the server accepts {self.file} only", done.stdout)
 
     def test_a_401_names_what_is_odd_about_the_file(self):
         for content, cause in ((kit.INTERNAL + " \n", "begins or ends with white space"), ("\n\n", "is empty"),
@@ -146,7 +151,7 @@ class Credentials(WithCluster):
             self.file.write_text(content)
             self.assert_refused(self.ctl("-secret-file", self.file, "show"), f"the secret in {self.file} {cause}")
 
-    def test_a_wrong_password_is_retried_only_once(self):
+    def test_a_wrong_password_is_sent_once(self):
         sent = []
 
         class Refusing(harness.Answering):
@@ -155,13 +160,13 @@ class Credentials(WithCluster):
                 self.answer(401, b'{"error":"authorization failed"}')
 
         with harness.serving(Refusing) as server:
-            for content, expected in ((b"word\n\n", [b"ann:word", b"ann:word\n"]), (b"word\n", [b"ann:word"])):
+            for content in (b"word\n\n", b"word\n"):
                 sent.clear()
                 self.file.write_bytes(content)
                 done = run("-bind", server, "-user", "ann", "-pwd-file", self.file, "leases")
                 self.assert_refused(done, "authorization failed")
                 self.assertNotIn("warning", done.stderr)
-                self.assertEqual(sent, expected)
+                self.assertEqual(sent, [b"ann:word"])
 
 
 def part(command_type, body):

@@ -31,7 +31,6 @@ def saved_forms(text: str) -> Iterator[tuple[str, bytes]]:
     yield "blank lines", f"\n \n{text}\n\n\t\n".encode()
     for encoding in ("utf-16-le", "utf-16-be"):
         yield encoding, ("\ufeff" + windows + "\r\n").encode(encoding)
-        yield encoding + " without a mark", windows.encode(encoding)
 
 
 def on_terminal(*words: str, columns: int = 80, program: str = "influxd-ctl") -> list[str]:

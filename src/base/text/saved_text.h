@@ -13,9 +13,8 @@
 
 namespace almanac {
 
-/// Converts UTF-16 to UTF-8, and removes byte-order marks at the start. UTF-16 without a mark is
-/// recognized if it starts with an ASCII character. Other bytes are returned unchanged and
-/// unchecked. kInvalid for UTF-16 that is truncated.
+/// Returns UTF-8 without a byte-order mark. The mark alone says that `bytes` are UTF-16; other bytes
+/// are not converted. kInvalid, with the cause, for broken UTF-16 and for a zero byte.
 [[nodiscard]] Result<std::string> DecodeSavedText(std::string_view bytes);
 
 }  // namespace almanac

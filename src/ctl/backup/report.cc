@@ -24,10 +24,6 @@
 namespace almanac::ctl {
 namespace {
 
-void AppendElement(const JsonObject& element, std::string* list) {
-  *list += (list->empty() ? "" : ",") + element.ToString();
-}
-
 /// The backup is whole without its event, so a failure is only a warning.
 void RecordEvent(Invocation& invocation, const std::string& server, const BackupSummary& summary) {
   const backup::Manifest& manifest = summary.manifest;
@@ -120,18 +116,16 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
                         const CurrentMetadata& metadata, const BackupSummary& summary,
                         Duration elapsed) {
   const backup::Manifest& manifest = summary.manifest;
-  std::string doubts;
+  boost::json::array doubts;
   for (const auto& [shard, reasons] : manifest.doubts) {
-    AppendElement(JsonObject().Number("shard", shard.value()).Texts("reasons", reasons), &doubts);
+    doubts.push_back(JsonObject().Number("shard", shard.value()).Texts("reasons", reasons).json());
     for (const std::string& reason : reasons) {
       invocation.out() << "Doubt about shard " << shard << ": " << PrintableText(reason) << "\n";
     }
   }
-  std::string unconfirmed;
+  boost::json::array unconfirmed;
   for (const auto& [node, shards] : summary.unconfirmed) {
-    AppendElement(
-        JsonObject().Text("node", node).Raw("shards", "[" + FormatList(shards, ",") + "]"),
-        &unconfirmed);
+    unconfirmed.push_back(JsonObject().Text("node", node).Ids("shards", shards).json());
     invocation.Warn(
         "the backup may lack points of " + backup::NameShardIds(shards) +
         ": only the statistics of data node " + node +
@@ -159,11 +153,11 @@ JsonObject ReportBackup(Invocation& invocation, const BackupOptions& options,
       .Number("index", metadata.state.index.value())
       .Number("shards", summary.shards)
       .Number("copied", summary.copied)
-      .Raw("doubts", "[" + doubts + "]")
-      .Raw("deleted", "[" + FormatList(summary.deleted, ",") + "]")
+      .Put("doubts", doubts)
+      .Ids("deleted", summary.deleted)
       .Texts("unseen-queues", manifest.unseen_queues)
-      .Raw("unconfirmed", "[" + unconfirmed + "]")
-      .Raw("uncompared", "[" + FormatList(uncompared, ",") + "]")
+      .Put("unconfirmed", unconfirmed)
+      .Ids("uncompared", uncompared)
       .Flag("may-miss-loss", manifest.may_miss_loss);
   invocation.SetAnswer(answer.ToString());
   return answer;
@@ -193,17 +187,15 @@ CommandResult PruneAndReport(Invocation& invocation, backup::Repository& reposit
   if (!pruned) return OperationError("cannot prune: " + pruned.error().message);
   invocation.out() << "Pruned " << FormatCount(pruned->manifests.size(), "backup") << " and "
                    << FormatCount(pruned->files, "file") << " that no other backup needs\n";
-  std::string kept;
+  boost::json::array kept;
   for (const auto& [name, shards] : pruned->earlier_points) {
     invocation.out() << "Kept " << name << " for the points that "
                      << backup::NameShardIds({shards.begin(), shards.end()})
                      << " had before a loss\n";
-    AppendElement(
-        JsonObject().Text("backup", name).Raw("shards", "[" + FormatList(shards, ",") + "]"),
-        &kept);
+    kept.push_back(JsonObject().Text("backup", name).Ids("shards", shards).json());
   }
   invocation.SetAnswer(answer->Texts("pruned", pruned->manifests)
-                           .Raw("earlier-points", "[" + kept + "]")
+                           .Put("earlier-points", kept)
                            .ToString());
   return {};
 }
@@ -222,7 +214,7 @@ CommandResult VerifyAndReport(Invocation& invocation, backup::Store& store) {
                             return Status(tl::unexpected(decoded.error()));
                           });
   if (!backups) return OperationError(backups.error().message);
-  std::string list;
+  boost::json::array list;
   bool has_damage = false;
   for (const backup::VerifiedBackup& backup : *backups) {
     invocation.out() << backup.manifest << ": " << (backup.faults.empty() ? "intact" : "damaged")
@@ -233,15 +225,14 @@ CommandResult VerifyAndReport(Invocation& invocation, backup::Store& store) {
     for (const std::string& fault : backup.faults)
       invocation.out() << "  " << PrintableText(fault) << "\n";
     has_damage = has_damage || !backup.faults.empty();
-    AppendElement(JsonObject()
+    list.push_back(JsonObject()
                       .Text("manifest", backup.manifest)
                       .Number("archives", backup.shards)
                       .Number("doubts", backup.doubts)
                       .Flag("may-miss-loss", backup.may_miss_loss)
-                      .Texts("faults", backup.faults),
-                  &list);
+                      .Texts("faults", backup.faults).json());
   }
-  invocation.SetAnswer(JsonObject().Raw("backups", "[" + list + "]").ToString());
+  invocation.SetAnswer(JsonObject().Put("backups", list).ToString());
   if (!has_damage) return {};
   return tl::unexpected(ExplainDamage(*backups));
 }

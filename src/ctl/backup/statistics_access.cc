@@ -43,7 +43,7 @@ Result<StatisticsAccess> OpenStatisticsAccess(Invocation& invocation, const Comm
   if (!file.empty()) {
     const auto read = credentials::ReadCredential(*invocation.environment().files, file);
     if (!read) return Annotate(read.error(), "-data-pwd-file");
-    access.password = read->value;
+    access.password = *read;
   }
   http::ClientOptions options;
   options.tls = stream.tls;

@@ -32,17 +32,17 @@ Result<std::string> ReadPasswordFile(FileSystem& files, const std::string& path)
   const auto saved = credentials::ReadCredential(files, path);
   if (!saved) return Annotate(saved.error(), "-new-pwd-file");
   const std::string subject = "-new-pwd-file: " + path + ": the new password ";
-  if (const std::string_view cause = DescribeCredentialProblem(saved->value); !cause.empty()) {
+  if (const std::string_view cause = DescribeCredentialProblem(*saved); !cause.empty()) {
     return Fail(ErrorCode::kInvalid,
                 subject + std::string(cause) +
-                    (saved->value.empty()
+                    (saved->empty()
                          ? ""
                          : "; correct the file or, if that is intended, use INFLUXD_CTL_NEW_PWD"));
   }
-  if (const std::string_view cause = WhyNotStorable(saved->value); !cause.empty()) {
+  if (const std::string_view cause = WhyNotStorable(*saved); !cause.empty()) {
     return Fail(ErrorCode::kInvalid, subject + std::string(cause));
   }
-  return saved->value;
+  return *saved;
 }
 
 Result<std::string> PromptForPassword(const Environment& environment) {

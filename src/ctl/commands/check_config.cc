@@ -9,6 +9,7 @@
 
 #include <unistd.h>
 
+#include "base/limits.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/os/account.h"
@@ -23,7 +24,6 @@
 namespace almanac::ctl {
 namespace {
 
-constexpr std::uint64_t kConfigBytesMax = 1024 * 1024;
 /// Of the packages' systemd unit.
 constexpr const char* kUnitUser = "influxdb";
 constexpr std::string_view kUnitConfigDirectory = "/etc/influxdb/";
@@ -188,7 +188,7 @@ CommandResult CheckConfig(Invocation& invocation, const CommandFlags& /*flags*/,
   const Environment& environment = invocation.environment();
   CHECK(environment.files != nullptr);
   const std::string& path = arguments[0];
-  const auto text = ReadNamedFile(*environment.files, path, kConfigBytesMax);
+  const auto text = ReadNamedFile(*environment.files, path, limits::kTomlFileBytesMax);
   if (!text) return NewError(OperationError(text.error().message).value());
   const auto [problems, warnings] = ExamineConfig(path, *text, environment);
   invocation.SetAnswer(JsonObject()

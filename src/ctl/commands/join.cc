@@ -71,13 +71,13 @@ Added Add(Invocation& invocation, const NodeKind& kind, const std::string& node,
   return tl::unexpected(added.error().message);
 }
 
-std::string ToJson(const Added& added) {
-  if (!added) return JsonObject().Text("not_added", added.error()).ToString();
+boost::json::object ToJson(const Added& added) {
+  if (!added) return JsonObject().Text("not_added", added.error()).json();
   return JsonObject()
       .Number("id", added->id)
       .TextIfAny("addr", added->address)
       .TextIfAny("tcpAddr", added->tcp_address)
-      .ToString();
+      .json();
 }
 
 void Summarize(std::ostream& out, const Added& meta, const Added& data, const std::string& target) {
@@ -110,8 +110,8 @@ CommandResult Conclude(Invocation& invocation, const Added& meta, const Added& d
   if (!meta && !data && invocation.output() == Output::kText) return {};
   invocation.SetAnswer(JsonObject()
                            .Text("command", "join")
-                           .Raw("meta", ToJson(meta))
-                           .Raw("data", ToJson(data))
+                           .Put("meta", ToJson(meta))
+                           .Put("data", ToJson(data))
                            .ToString());
   if (meta || data) return {};
   return NewError(CommandError{false, "neither node joined: " + meta.error() + "; " + data.error(),

@@ -112,12 +112,12 @@ void SummarizeOne(std::ostream& out, std::string_view kind, const std::string& r
 void Summarize(Invocation& invocation, const std::string& data, const std::string& meta,
                std::string_view title) {
   const auto quoted = [](const std::string& address) {
-    return address.empty() ? "null" : http::JsonQuote(address);
+    return address.empty() ? boost::json::value() : boost::json::value(address);
   };
   invocation.SetAnswer(JsonObject()
                            .Text("command", "leave")
-                           .Raw("removed_data", quoted(data))
-                           .Raw("removed_meta", quoted(meta))
+                           .Put("removed_data", quoted(data))
+                           .Put("removed_meta", quoted(meta))
                            .ToString());
   std::ostream& out = invocation.out();
   out << "\n" << title << "\n\n";

@@ -34,7 +34,7 @@ std::uint64_t FurthestOf(const std::vector<MemberView>& views) {
 
 std::string ToJson(const std::vector<MemberView>& views) {
   const std::uint64_t furthest = FurthestOf(views);
-  std::string members;
+  boost::json::array members;
   for (const MemberView& view : views) {
     JsonObject member;
     member.Number("raft_id", view.member.raft_id)
@@ -47,9 +47,9 @@ std::string ToJson(const std::vector<MemberView>& views) {
           .Number("applied", view.state->applied)
           .Number("lag", furthest - view.state->applied);
     }
-    members += (members.empty() ? "" : ",") + member.ToString();
+    members.push_back(member.json());
   }
-  return JsonObject().Raw("members", "[" + members + "]").ToString();
+  return JsonObject().Put("members", members).ToString();
 }
 
 void Print(const std::vector<MemberView>& views, std::ostream& out) {

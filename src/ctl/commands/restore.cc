@@ -102,7 +102,7 @@ class RestoreRun {
                                 .Text("command", "restore")
                                 .Flag("dry_run", true)
                                 .Texts("would", losses_)
-                                .Raw("summary", SummaryJson())
+                                .Put("summary", SummaryJson())
                                 .Texts("against", {})
                                 .ToString());
       return {};
@@ -226,10 +226,10 @@ class RestoreRun {
       ListStream() << "  " << kind << ": " << count << "\n";
   }
 
-  [[nodiscard]] std::string SummaryJson() const {
+  [[nodiscard]] boost::json::object SummaryJson() const {
     JsonObject object;
     for (const auto& [kind, count] : summary_) object.Number(kind, count);
-    return object.ToString();
+    return object.json();
   }
 
   /// The Index after the command.
@@ -274,7 +274,7 @@ class RestoreRun {
                        JsonObject()
                            .Number("index", index->value())
                            .Texts("changes", losses_)
-                           .Raw("summary", SummaryJson()));
+                           .Put("summary", SummaryJson()));
     const MetaIndex before = HasAccess(live_extras_) ? live_.state.index.Next() : live_.state.index;
     if (*index > before.Next()) {
       invocation_.Warn(

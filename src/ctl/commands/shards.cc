@@ -48,7 +48,7 @@ CommandResult CopyShard(Invocation& invocation, const CommandFlags& /*flags*/,
   }
   if (!copied) return copied;
   invocation.Report("Copied shard " + id + " from " + from + " to " + to,
-                    JsonObject().Raw("shard", id).Text("src", from).Text("dest", to));
+                    JsonObject().Number("shard", CheckedShardId(arguments[2])).Text("src", from).Text("dest", to));
   return {};
 }
 
@@ -66,7 +66,7 @@ CommandResult RemoveShard(Invocation& invocation, const CommandFlags& flags,
   const CommandResult removed = PostChange(invocation, "/remove-shard", std::move(form));
   if (!removed) return removed;
   invocation.Report("Removed shard " + id + " from " + from,
-                    JsonObject().Raw("shard", id).Text("src", from));
+                    JsonObject().Number("shard", CheckedShardId(arguments[1])).Text("src", from));
   if (flags.force) {
     invocation.Warn(
         "-force has skipped the merge, so any points that only this copy held are lost");

@@ -50,16 +50,16 @@ CommandResult ShowConfig(Invocation& invocation, const CommandFlags& /*flags*/,
                          const Arguments& arguments) {
   if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
   std::vector<TableRow> rows = {{"Setting", "Value", "From"}};
-  std::string list;
+  boost::json::array list;
   for (const Setting& setting : Settings(invocation)) {
     rows.push_back({setting.name, setting.value, setting.source});
-    list += (list.empty() ? "" : ",") + JsonObject()
+    list.push_back(JsonObject()
                                             .Text("name", setting.name)
                                             .Text("value", setting.value)
                                             .Text("from", setting.source)
-                                            .ToString();
+                                            .json());
   }
-  invocation.SetAnswer(JsonObject().Raw("settings", "[" + list + "]").ToString());
+  invocation.SetAnswer(JsonObject().Put("settings", list).ToString());
   PrintSpaceTable(rows, invocation.out());
   return {};
 }

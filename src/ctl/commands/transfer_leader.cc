@@ -23,7 +23,7 @@ CommandResult TransferLeader(Invocation& invocation, const CommandFlags& /*flags
     text +=
         ", but this will not last: it is a tie-breaker, and transfers leadership as soon as "
         "another server can take it";
-    fields.Raw("tie-breaker", "true");
+    fields.Flag("tie-breaker", true);
   }
   invocation.Report(text, fields);
   return {};

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/limits.h"
 #include "base/go/go_duration.h"
 #include "base/os/named_file.h"
 #include "base/text/nearest_word.h"
@@ -15,7 +16,6 @@
 namespace almanac::ctl {
 namespace {
 
-constexpr std::uint64_t kProfileFileBytesMax = limits::kMiB;
 
 Status CheckFlagValue(const FlagSpec<GlobalFlags>& flag, const std::string& text) {
   GlobalFlags scratch;
@@ -58,7 +58,7 @@ Result<server::Profiles> ReadProfiles(const Environment& environment, const std:
   if (file.empty() || environment.files == nullptr) {
     return Fail(ErrorCode::kNotFound, "neither XDG_CONFIG_HOME nor HOME is set");
   }
-  const auto bytes = ReadNamedFile(*environment.files, file, kProfileFileBytesMax);
+  const auto bytes = ReadNamedFile(*environment.files, file, limits::kTomlFileBytesMax);
   if (!bytes) return tl::unexpected(bytes.error());
   auto profiles = server::ParseProfiles(*bytes);
   if (!profiles) return Annotate(profiles.error(), file);

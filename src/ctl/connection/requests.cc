@@ -10,7 +10,6 @@
 #include "base/os/await.h"
 #include "base/text/base64.h"
 #include "base/text/shell_word.h"
-#include "credentials/saved_credential.h"
 #include "credentials/token.h"
 #include "ctl/command_line/new_password.h"
 #include "ctl/connection/leader_request.h"
@@ -120,19 +119,12 @@ Result<http::ClientResponse> Invocation::SendOnce(const Question& question, cons
 
 Result<http::ClientResponse> Invocation::SendAuthorized(const Question& question, const Hop& hop) {
   auto response = SendOnce(question, hop);
-  const auto is_refused = [&response] { return response && response->status == 401; };
-  if (!is_refused() || question.is_anonymous || auth_ == AuthType::kNone) return response;
+  const bool is_refused = response && response->status == 401;
+  if (!is_refused || question.is_anonymous || auth_ == AuthType::kNone) return response;
   const bool is_password = auth_ == AuthType::kBasic;
   const std::string& file = is_password ? flags_.password_file : flags_.secret_file;
   if (file.empty() || std::exchange(has_doubted_file_, true)) return response;
-  std::string& credential = is_password ? flags_.password : flags_.secret;
-  if (flags_.verbatim_credential) {
-    credential.swap(*flags_.verbatim_credential);
-    response = SendOnce(question, hop);
-    if (response && !is_refused()) Warn(credentials::VerbatimWarning(file));
-    if (!is_refused()) return response;
-    credential.swap(*flags_.verbatim_credential);
-  }
+  const std::string& credential = is_password ? flags_.password : flags_.secret;
   if (const std::string_view doubt = DescribeCredentialProblem(credential); !doubt.empty()) {
     Warn("the " + std::string(is_password ? "password" : "secret") + " in " + file + " " +
          std::string(doubt));

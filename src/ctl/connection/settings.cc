@@ -154,9 +154,8 @@ Status ReadSecrets(FileSystem* files, AuthType auth, GlobalFlags* flags) {
     CHECK(files != nullptr);
     auto saved = credentials::ReadCredential(*files, path);
     if (!saved) return Annotate(saved.error(), "-" + flag + "-file");
-    *target = std::move(saved->value);
+    *target = std::move(*saved);
     flags->sources[flag] = "file " + path;
-    if (auth == used_by) flags->verbatim_credential = std::move(saved->verbatim);
     return {};
   };
   Status status = read("pwd", flags->password_file, AuthType::kBasic, &flags->password);

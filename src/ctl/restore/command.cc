@@ -123,7 +123,7 @@ tl::expected<MergeOptions, CommandError> MergeOptionsOf(const CommandFlags& flag
 CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoices& choices) {
   std::vector<TableRow> table = {{"Backup", "Database", "Shards", "Size", "Doubts", "Selection"}};
   std::vector<std::string> caveats;
-  std::string json;
+  boost::json::array json;
   for (const std::string& name : choices.manifests) {
     const auto manifest = backup::ReadManifest(*choices.store, name);
     if (!manifest && backup::IsStoreFailure(manifest.error())) {
@@ -158,25 +158,24 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
       table.push_back({name, database, std::to_string(total.shards), FormatBytes(total.bytes),
                        std::to_string(total.doubts + unarchived) + (uncounted.empty() ? "" : "+"),
                        selection.empty() ? "-" : selection});
-      json += json.empty() ? "" : ",";
-      json += JsonObject()
+      json.push_back(JsonObject()
                   .Text("backup", name)
                   .Text("database", database)
                   .Number("shards", total.shards)
                   .Number("bytes", total.bytes)
                   .Number("doubts", total.doubts + unarchived)
                   .Text("selection", selection)
-                  .Raw("uncompared", "[" + FormatList(total.uncompared, ",") + "]")
+                  .Ids("uncompared", total.uncompared)
                   .Flag("may-miss-loss", manifest->may_miss_loss)
                   .Texts("caveats", uncounted)
-                  .ToString();
+                  .json());
     }
   }
   if (json.empty()) return OperationError(choices.store->location() + " has no readable manifest");
   PrintSpaceTable(table, invocation.out());
   if (!caveats.empty()) invocation.out() << "\n";
   for (const std::string& caveat : caveats) invocation.out() << PrintableText(caveat) << "\n";
-  invocation.SetAnswer("[" + json + "]");
+  invocation.SetAnswer(JsonTextOf(json));
   return {};
 }
 

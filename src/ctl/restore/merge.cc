@@ -246,7 +246,7 @@ class MergeRun {
             .Texts("against", against)
             .Number("values", plan_.values)
             .Number("rejected-values", plan_.rejections.total())
-            .Raw("rejected", DescribeRejections(selection_.database, plan_.rejections).json)
+            .Put("rejected", DescribeRejections(selection_.database, plan_.rejections).json)
             .ToString());
     if (!obstacles.empty()) return FailBeforeAnyWrite(obstacles.front());
     return FailIfValuesRejected(plan_.rejections);
@@ -286,7 +286,7 @@ class MergeRun {
                            .Number("shards", writer.shard_count())
                            .Number("values", record.values)
                            .Number("rejected-values", record.rejected)
-                           .Raw("rejected", rejected.json));
+                           .Put("rejected", rejected.json));
     return FailIfValuesRejected(writer.rejections());
   }
 

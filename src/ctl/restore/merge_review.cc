@@ -172,13 +172,12 @@ std::vector<CommandError> FindMergeObstacles(const Invocation& invocation,
 RejectionReport DescribeRejections(const std::string& database,
                                    const backup::Rejections& rejections) {
   RejectionReport report;
-  std::vector<std::string> objects;
   for (const auto& [subject, tally] : rejections.named()) {
     report.phrases.push_back(FormatCount(tally.values, "value") + " of " +
                              (subject.field.empty() ? "" : "field \"" + subject.field + "\" of ") +
                              "measurement \"" + subject.measurement + "\" in " + database + "." +
                              subject.policy + ": " + tally.reason);
-    objects.push_back(
+    report.json.push_back(
         JsonObject()
             .Text("cause", backup::kRejectionCauseNames.at(static_cast<std::size_t>(subject.cause)))
             .Text("policy", subject.policy)
@@ -186,13 +185,12 @@ RejectionReport DescribeRejections(const std::string& database,
             .TextIfAny("field", subject.field)
             .Number("values", tally.values)
             .Text("reason", tally.reason)
-            .ToString());
+            .json());
   }
   if (rejections.unnamed() > 0) {
     report.phrases.push_back(FormatCount(rejections.unnamed(), "value") +
                              " of further measurements and fields");
   }
-  report.json = "[" + FormatList(objects, ",") + "]";
   return report;
 }
 

@@ -13,6 +13,8 @@
 #include <string>
 #include <vector>
 
+#include <boost/json.hpp>
+
 #include "backup/merge/merge_plan.h"
 #include "backup/restore/target_nodes.h"
 #include "ctl/errors.h"
@@ -46,7 +48,7 @@ struct MergeTarget {
 
 struct RejectionReport {
   std::vector<std::string> phrases;  ///< Such as "20 values of field ...: the field is float ...".
-  std::string json;                  ///< The same as a JSON array.
+  boost::json::array json;  ///< The same for -o json.
 };
 [[nodiscard]] RejectionReport DescribeRejections(const std::string& database,
                                                  const backup::Rejections& rejections);

@@ -179,7 +179,7 @@ class PointsRestoreRun {
                               .Flag("dry_run", true)
                               .Texts("would", review_.would)
                               .Texts("against", against)
-                              .Raw("missing", skipped.json)
+                              .Put("missing", skipped.json)
                               .ToString());
     return against.empty() ? skipped.verdict : tl::unexpected(review_.against.front());
   }
@@ -450,9 +450,9 @@ class PointsRestoreRun {
             .Texts("kept_users", review_.kept_users)
             .Texts("kept_roles", review_.kept_roles)
             .Number("grants", grants_.size())
-            .Raw("shards_without_archive", "[" + FormatList(lacking, ",") + "]")
+            .Ids("shards_without_archive", lacking)
             .Texts("left_out", left_out_)
-            .Raw("missing", skipped.json));
+            .Put("missing", skipped.json));
   }
 
   using ExtraCommands = std::vector<model::Command>;

@@ -21,7 +21,6 @@ SkippedReport DescribeSkipped(const backup::SavedBackup& saved,
   });
   const std::map<ShardId, backup::SavedShard> places = backup::SavedShardsOf(saved.metadata.state);
   SkippedReport report;
-  std::vector<std::string> objects;
   std::vector<ShardId> shards;
   for (const auto& [archive, node, reason] : skipped) {
     const model::ShardGroup& group = *places.at(archive->shard).group;
@@ -30,7 +29,7 @@ SkippedReport DescribeSkipped(const backup::SavedBackup& saved,
     report.phrases.push_back((node.empty() ? "" : "the copy on " + node + " of ") +
                              backup::NameShardIds({archive->shard}) + " of " + archive->database +
                              "." + archive->policy + " (" + start + " to " + end + "): " + reason);
-    objects.push_back(JsonObject()
+    report.json.push_back(JsonObject()
                           .Number("shard", archive->shard.value())
                           .Text("database", archive->database)
                           .Text("policy", archive->policy)
@@ -38,10 +37,9 @@ SkippedReport DescribeSkipped(const backup::SavedBackup& saved,
                           .Text("end", end)
                           .TextIfAny("node", node)
                           .Text("reason", reason)
-                          .ToString());
+                          .json());
     if (shards.empty() || shards.back() != archive->shard) shards.push_back(archive->shard);
   }
-  report.json = "[" + FormatList(objects, ",") + "]";
   CommandError error{
       false, "the restore leaves out copies of " + backup::NameShardIds(shards) + " of the backup",
       "run heal for a shard of which one copy was loaded; for the others, restore an "

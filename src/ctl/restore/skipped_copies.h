@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include <boost/json.hpp>
+
 #include "backup/restore/loader.h"
 #include "backup/restore/saved_backup.h"
 #include "ctl/errors.h"
@@ -21,7 +23,7 @@ inline constexpr std::string_view kSkipErrorsAdvice =
 
 struct SkippedReport {
   std::vector<std::string> phrases;  ///< Such as "shard 3 of db.rp (... to ...): <reason>".
-  std::string json;                  ///< The same as a JSON array.
+  boost::json::array json;  ///< The same for -o json.
   CommandResult verdict;             ///< Fails with exit status 3 unless nothing was skipped.
 };
 

@@ -94,7 +94,7 @@ int ReportNoVerdict(const Environment& environment, Output output, const std::st
     reason.Text("do", next).Texts("commands", {});
     report = JsonObject()
                  .Text("verdict", "unknown")
-                 .Raw("reasons", "[" + reason.ToString() + "]")
+                 .Put("reasons", boost::json::array(1, reason.json()))
                  .ToString();
   } else {
     report = VerdictLine("unknown", cause) + (next.empty() ? "" : "\n" + PrintableText(next));

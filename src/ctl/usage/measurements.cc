@@ -71,12 +71,6 @@ std::uint64_t ReadPlannedShards(Invocation& invocation, const BackupOptions& opt
   return progress.bytes_read;
 }
 
-std::string ShardIdsJson(const std::vector<ShardId>& shards) {
-  boost::json::array ids;
-  for (const ShardId shard : shards) ids.emplace_back(shard.value());
-  return boost::json::serialize(ids);
-}
-
 CommandResult RunUsagePlan(Invocation& invocation, const CommandFlags& flags,
                            const BackupOptions& options, UsagePlan plan) {
   backup::Breakdown breakdown;
@@ -101,10 +95,10 @@ CommandResult RunUsagePlan(Invocation& invocation, const CommandFlags& flags,
                              .Text("database", options.selection.database)
                              .Number("shards", plan.steps.size())
                              .Number("bytes-read", bytes_read)
-                             .Raw("busy-shards", ShardIdsJson(plan.busy))
-                             .Raw("unread-shards", ShardIdsJson(unread))
+                             .Ids("busy-shards", plan.busy)
+                             .Ids("unread-shards", unread)
                              .Flag("counts-are-complete", !breakdown.is_full())
-                             .Raw("measurements", MeasurementUsageJson(measurements))
+                             .Put("measurements", MeasurementUsageJson(measurements))
                              .ToString());
   }
   ReportUncountedFiles(invocation, UsageSource::kShardFiles);

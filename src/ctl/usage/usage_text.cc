@@ -109,24 +109,22 @@ void PrintMeasurementUsage(const std::vector<backup::MeasurementUsage>& measurem
       << "\n";
 }
 
-std::string MeasurementUsageJson(const std::vector<backup::MeasurementUsage>& measurements) {
-  std::string list = "[";
+boost::json::array MeasurementUsageJson(const std::vector<backup::MeasurementUsage>& measurements) {
+  boost::json::array list;
   for (const backup::MeasurementUsage& usage : measurements) {
-    std::string tags = "[";
+    boost::json::array tags;
     for (const backup::TagUsage& tag : usage.tags) {
-      if (tags.size() > 1) tags += ',';
-      tags += JsonObject().Text("key", tag.key).Number("values", tag.values).ToString();
+      tags.push_back(JsonObject().Text("key", tag.key).Number("values", tag.values).json());
     }
-    if (list.size() > 1) list += ',';
-    list += JsonObject()
+    list.push_back(JsonObject()
                 .Text("name", usage.name)
                 .Number("bytes", usage.bytes)
                 .Number("index-bytes", usage.index_bytes)
                 .Number("series", usage.series)
-                .Raw("tags", tags + "]")
-                .ToString();
+                .Put("tags", tags)
+                .json());
   }
-  return list + "]";
+  return list;
 }
 
 }  // namespace almanac::ctl

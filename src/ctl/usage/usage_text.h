@@ -31,7 +31,7 @@ void PrintDatabaseUsage(const boost::json::object& usage, std::ostream& out);
 void PrintMeasurementUsage(const std::vector<backup::MeasurementUsage>& measurements,
                            bool prints_all, std::ostream& out);
 /// Returns the measurements as a JSON array.
-[[nodiscard]] std::string MeasurementUsageJson(
+[[nodiscard]] boost::json::array MeasurementUsageJson(
     const std::vector<backup::MeasurementUsage>& measurements);
 
 }  // namespace almanac::ctl

@@ -9,7 +9,7 @@
 
 #include "base/go/go_time.h"
 #include "base/limits.h"
-#include "http/error_body.h"
+#include "base/text/valid_utf8.h"
 #include "http/json.h"
 #include "http/json_fields.h"
 
@@ -84,35 +84,24 @@ std::vector<Announcement> ReadGossip(const json::object& gossip) {
   return heard;
 }
 
-void AppendFields(std::string& out, const Announcement& announcement) {
-  out += "\"tcpAddr\":";
-  http::AppendJsonQuoted(out, announcement.tcp_address);
-  out += ",\"httpAddr\":";
-  http::AppendJsonQuoted(out, announcement.http_address);
-  out += ",\"httpScheme\":";
-  http::AppendJsonQuoted(out, announcement.http_scheme);
-  out += ",\"time\":";
-  http::AppendJsonQuoted(out, announcement.time ? FormatGoTime(*announcement.time) : kGoZeroTime);
-  out += ",\"nodeType\":";
-  http::AppendJsonQuoted(out, announcement.node_type);
-  out += ",\"status\":";
-  http::AppendJsonQuoted(out, announcement.status);
-}
-
-void AppendVersion(std::string& out, const Announcement& announcement) {
-  out += ",\"version\":";
-  http::AppendJsonQuoted(out, announcement.version);
+json::object AnnouncementJson(const Announcement& announcement) {
+  json::object out{{"tcpAddr", announcement.tcp_address},
+                   {"httpAddr", announcement.http_address},
+                   {"httpScheme", announcement.http_scheme},
+                   {"time", announcement.time ? FormatGoTime(*announcement.time) : std::string(kGoZeroTime)},
+                   {"nodeType", announcement.node_type},
+                   {"status", announcement.status},
+                   {"context", nullptr},
+                   {"version", announcement.version}};
   if (announcement.certificate_expiry) {
-    out += ",\"certificateExpiry\":";
-    http::AppendJsonQuoted(out, FormatGoTime(*announcement.certificate_expiry));
+    out["certificateExpiry"] = FormatGoTime(*announcement.certificate_expiry);
   }
   if (const auto& times = announcement.log_writes) {
-    out += ",\"log-writes\":";
-    out += json::serialize(
-        json::object{{"fastest-ns", times->fastest.count()}, {"median-ns", times->median.count()}});
+    out["log-writes"] =
+        json::object{{"fastest-ns", times->fastest.count()}, {"median-ns", times->median.count()}};
   }
-  if (announcement.is_tie_breaker) out += ",\"tie-breaker\":true";
-  out += '}';
+  if (announcement.is_tie_breaker) out["tie-breaker"] = true;
+  return out;
 }
 
 }  // namespace
@@ -139,23 +128,17 @@ Result<AnnounceRequest> ParseAnnounceRequest(std::string_view body) {
 }
 
 std::string FormatAnnounceRequest(const AnnounceRequest& request) {
-  std::string out = "{";
-  AppendFields(out, request.own);
-  std::string gossip;
+  json::object out = AnnouncementJson(request.own);
+  json::object gossip;
+  std::size_t bytes = json::serialize(out).size();
   for (const Announcement& heard : request.heard) {
-    std::string one = gossip.empty() ? "" : ",";
-    http::AppendJsonQuoted(one, heard.tcp_address);
-    one += ":{";
-    AppendFields(one, heard);
-    one += ",\"context\":null";
-    AppendVersion(one, heard);
-    if (out.size() + gossip.size() + one.size() > limits::kGossipBytesMax) break;
-    gossip += one;
+    const json::object one{{heard.tcp_address, AnnouncementJson(heard)}};
+    bytes += json::serialize(one).size();
+    if (bytes > limits::kGossipBytesMax) break;
+    gossip.insert(*one.begin());
   }
-  out += ",\"context\":";
-  out += gossip.empty() ? "null" : "{\"gossip\":{" + gossip + "}}";
-  AppendVersion(out, request.own);
-  return out;
+  if (!gossip.empty()) out["context"] = json::object{{"gossip", std::move(gossip)}};
+  return ValidUtf8(json::serialize(out));
 }
 
 }  // namespace almanac::server

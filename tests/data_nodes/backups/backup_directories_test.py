@@ -90,13 +90,13 @@ class Directories(unittest.TestCase):
         clean = self.two_backups()
         expected, values = self.results(clean), owned_values(self.cluster, "db")
         self.assertEqual([status for status, _, _ in expected], [0, 0, 0])
-        texts = ("*.manifest", "*.meta")
+        texts = ("*.manifest",)
         for name, change in {
                 "added": add_files, "links": link_everything,
                 "mark": lambda copy: convert(copy, texts, lambda data: BYTE_ORDER_MARK + data),
                 "crlf": lambda copy: convert(copy, texts, to_crlf),
-                "utf16": lambda copy: convert(copy, texts[:1], lambda data: data.decode().encode("utf-16")),
-                "indented": lambda copy: convert(copy, texts[:1],
+                "utf16": lambda copy: convert(copy, texts, lambda data: data.decode().encode("utf-16")),
+                "indented": lambda copy: convert(copy, texts,
                                                  lambda data: json.dumps(json.loads(data), indent=2).encode())}.items():
             with self.subTest(name):
                 copy = shutil.copytree(clean, self.root / name)
@@ -120,6 +120,11 @@ class Directories(unittest.TestCase):
             convert(copy, ["*.tar.gz"], change)
             self.refused(text, "backup", "-verify", copy)
             self.refused(text, "restore", "-y", "-db", "db", "-newdb", "x", copy)
+            if change is not gzip.decompress:
+                copy = shutil.copytree(clean, self.root / f"meta{len(text)}")
+                convert(copy, ["*.meta"], change)
+                self.refused(text, "backup", "-verify", copy)
+                self.refused(text, "restore", "-y", "-db", "db", "-newdb", "x", copy)
         link_everything(clean)
         max(clean.with_name("store").glob("*.tar.gz")).unlink()
         self.refused("cannot follow the symbolic link", "backup", "-verify", clean)

@@ -22,15 +22,23 @@ Status CheckLeads(const Call& call) {
   return Fail(ErrorCode::kNotLeader, "this server is not the leader");
 }
 
-Status CheckNames(const model::Command& command) {
+Status CheckNewText(std::string_view what, std::size_t bytes, std::size_t bytes_max) {
+  if (bytes <= bytes_max) return {};
+  return Fail(ErrorCode::kRejected, std::string(what) + " may have at most " +
+                                        std::to_string(bytes_max) + " bytes, not " + std::to_string(bytes));
+}
+
+Status CheckSizes(const model::Command& command) {
   if (const auto* user = std::get_if<model::CreateUser>(&command)) {
-    return CheckNewName("user", user->name);
+    return CheckNewName("user", user->name).and_then([&] { return CheckNewHash(user->hash); });
   }
-  if (const auto* query = std::get_if<model::CreateContinuousQuery>(&command)) {
-    return CheckNewName("continuous query", query->name);
-  }
+  if (const auto* user = std::get_if<model::UpdateUser>(&command)) return CheckNewHash(user->hash);
   if (const auto* subscription = std::get_if<model::CreateSubscription>(&command)) {
-    return CheckNewName("subscription", subscription->name);
+    std::size_t bytes = 0;
+    for (const std::string& destination : subscription->destinations) bytes += destination.size();
+    return CheckNewName("subscription", subscription->name).and_then([&] {
+      return CheckNewText("the destinations of a subscription", bytes, kNewTextBytesMax);
+    });
   }
   const auto* update = std::get_if<model::UpdateRetentionPolicy>(&command);
   if (update == nullptr || !update->new_name || *update->new_name == update->name) return {};
@@ -48,15 +56,18 @@ Guarded KeepAnAdmin(const Call& call, const std::string& user) {
 }
 
 /// A data node does not say which user has sent the statement, so it must be safe for each.
-Status CheckSources(const Call& call, const model::CreateContinuousQuery& command) {
-  if (!IsDataNode(call.request())) return {};
+Status CheckQuery(const Call& call, const model::CreateContinuousQuery& command) {
   if (Status leads = CheckLeads(call); !leads) return leads;
   const auto view = call.context().store.view();
   const model::PublicState& state = view->cluster->public_state();
   const model::Database* database = state.databases.Find(command.database);
-  if (database == nullptr) return {};
-  const model::ContinuousQuery* stored = database->continuous_queries.Find(command.name);
+  const model::ContinuousQuery* stored =
+      database == nullptr ? nullptr : database->continuous_queries.Find(command.name);
   if (stored != nullptr && model::EqualInLowerCase(stored->query, command.query)) return {};
+  Status fits = CheckNewName("continuous query", command.name).and_then([&] {
+    return CheckNewText("a continuous query", command.query.size(), kNewTextBytesMax);
+  });
+  if (!fits || database == nullptr || !IsDataNode(call.request())) return fits;
   const auto leak = model::FindQueryLeak(state, command.database, command.query);
   if (!leak) return {};
   const std::string reader = "continuous query refused: user \"" + leak->user +
@@ -69,31 +80,19 @@ Status CheckSources(const Call& call, const model::CreateContinuousQuery& comman
                                  "without quoted function names or bound parameters");
 }
 
-/// During an upgrade, the state machine would still apply a stale SetData verbatim.
-Status CheckIsCurrent(const Call& call, const model::SetData& command) {
-  if (Status leads = CheckLeads(call); !leads) return leads;
-  if (command.state->index >= call.context().store.view()->cluster->index()) return {};
-  return Fail(
-      ErrorCode::kRejected,
-      "the metadata changed during the restore; nothing was changed, run the restore again");
-}
-
 /// Whether this type has a guard. Other commands, often frequent or large, are not decoded here.
 bool NeedsGuard(const Call& call, int type) {
   switch (type) {
     case model::CreateContinuousQuery::kType:
       return true;
     case model::CreateUser::kType:
+    case model::UpdateUser::kType:
     case model::CreateSubscription::kType:
     case model::UpdateRetentionPolicy::kType:
       return call.request().body.size() > kNewNameBytesMax;
     case model::DropUser::kType:
     case model::SetAdminPrivilege::kType:
       return call.context().access.auth.is_enabled();
-    case model::SetData::kType:
-      return call.context().store.view()->cluster->feature_level() <
-                 model::FeatureLevel::kShardFiles &&
-             call.origin().kind == model::OriginKind::kDataNode;
     default:
       return false;
   }
@@ -108,10 +107,17 @@ Status CheckNewName(std::string_view kind, std::string_view name) {
                                         std::to_string(kNewNameBytesMax) + " bytes");
 }
 
+Status CheckNewHash(std::string_view hash) {
+  return CheckNewText("a password hash", hash.size(), kNewNameBytesMax);
+}
+
 Guarded GuardCommand(const Call& call) {
   const std::string& body = call.request().body;
   // The store refuses bytes that are no command, with the reason.
   const auto type = wire::DecodeCommandType(body, wire::Source::kClient);
+  if (type == model::SetData::kType) {
+    return call.context().store.CheckFloor().map([] { return std::shared_ptr<void>(); });
+  }
   if (!type || !NeedsGuard(call, *type)) return {};
   const auto command = wire::DecodeCommand(body, wire::Source::kClient);
   if (!command) return {};
@@ -121,11 +127,8 @@ Guarded GuardCommand(const Call& call) {
   if (const auto* set = std::get_if<model::SetAdminPrivilege>(&*command)) {
     return set->admin ? Guarded() : KeepAnAdmin(call, set->username);
   }
-  const auto* replace = std::get_if<model::SetData>(&*command);
-  Status checked = replace != nullptr ? CheckIsCurrent(call, *replace) : CheckNames(*command);
-  if (const auto* query = std::get_if<model::CreateContinuousQuery>(&*command); query && checked) {
-    checked = CheckSources(call, *query);
-  }
+  const auto* query = std::get_if<model::CreateContinuousQuery>(&*command);
+  const Status checked = query != nullptr ? CheckQuery(call, *query) : CheckSizes(*command);
   if (!checked) return tl::unexpected(checked.error());
   return {};
 }

@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "base/error.h"
+#include "base/limits.h"
 #include "server/api/call.h"
 
 namespace almanac::server {
@@ -22,6 +23,10 @@ inline constexpr std::size_t kNewNameBytesMax = 1024;
 
 /// kRejected for a name beyond kNewNameBytesMax. `kind` is "user", for example.
 [[nodiscard]] Status CheckNewName(std::string_view kind, std::string_view name);
+
+/// Data nodes receive these texts again with each change of the metadata.
+inline constexpr std::size_t kNewTextBytesMax = 64 * limits::kKiB;
+[[nodiscard]] Status CheckNewHash(std::string_view hash);
 
 /// kRejected with the reason, or kNotLeader if only the leader can decide. The caller keeps the
 /// result until the command's outcome is known (AdminRemovals).

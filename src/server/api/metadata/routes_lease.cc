@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include <boost/json.hpp>
+
 #include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "http/error_body.h"
@@ -47,13 +49,14 @@ void AnswerLease(const CallPtr& call, const Result<LeaseAnswer>& answer) {
 }
 
 /// For people, so with what /lease leaves to a header, and with those that have run out.
-std::string ListedLeaseJson(const model::Lease& lease, bool is_held, const model::Node* owner) {
-  return "{\"name\":" + http::JsonQuote(lease.name) +
-         ",\"owner\":" + std::to_string(lease.owner.value()) +
-         (owner == nullptr ? "" : ",\"address\":" + http::JsonQuote(owner->tcp_address)) +
-         ",\"token\":" + std::to_string(lease.token.value()) + ",\"expiration\":\"" +
-         FormatGoTime(WallTime{lease.expires_wall}) +
-         "\",\"held\":" + (is_held ? "true" : "false") + "}";
+boost::json::object ListedLeaseJson(const model::Lease& lease, bool is_held,
+                                    const model::Node* owner) {
+  boost::json::object listed{{"name", lease.name}, {"owner", lease.owner.value()}};
+  if (owner != nullptr) listed["address"] = owner->tcp_address;
+  listed["token"] = lease.token.value();
+  listed["expiration"] = FormatGoTime(WallTime{lease.expires_wall});
+  listed["held"] = is_held;
+  return listed;
 }
 
 }  // namespace
@@ -91,12 +94,12 @@ void ListLeases(const CallPtr& call) {
   if (!context.member.leadership().is_serving) return call->RedirectToLeader();
   const auto view = context.store.view();
   const std::int64_t now = context.store.ClusterTimeNow();
-  std::string out;
+  boost::json::array leases;
   for (const model::Lease& lease : view->cluster->private_state().leases->leases) {
     const model::Node* owner = model::FindDataNode(view->cluster->public_state(), lease.owner);
-    out += (out.empty() ? "" : ",") + ListedLeaseJson(lease, model::IsHeld(lease, now), owner);
+    leases.push_back(ListedLeaseJson(lease, model::IsHeld(lease, now), owner));
   }
-  call->Json("{\"leases\":[" + out + "]}");
+  call->Json(boost::json::serialize(boost::json::object{{"leases", leases}}));
 }
 
 }  // namespace almanac::server::routes

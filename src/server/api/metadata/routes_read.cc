@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include <boost/json.hpp>
+
 #include "base/text/hex.h"
 #include "http/error_body.h"
 #include "server/api/routes.h"
@@ -94,17 +96,16 @@ std::string DigestText(Digest digest) {
   return HexEncode(bytes);
 }
 
-/// [{"raft_id":1,"http":"..","raft":"..","voter":true},...]
-std::string MembersJson(const model::Cluster& cluster,
-                        const consensus::Configuration& configuration) {
-  std::string out;
+boost::json::array MembersJson(const model::Cluster& cluster,
+                               const consensus::Configuration& configuration) {
+  boost::json::array members;
   for (const model::Member& member : MembersOf(cluster)) {
-    out += (out.empty() ? "" : ",") + std::string("{\"raft_id\":") +
-           std::to_string(member.raft_id.value()) + ",\"http\":" + Quote(member.http_address) +
-           ",\"raft\":" + Quote(member.raft_address) +
-           ",\"voter\":" + (configuration.HasVoter(member.raft_id) ? "true" : "false") + "}";
+    members.push_back(boost::json::object{{"raft_id", member.raft_id.value()},
+                       {"http", member.http_address},
+                       {"raft", member.raft_address},
+                       {"voter", configuration.HasVoter(member.raft_id)}});
   }
-  return "[" + out + "]";
+  return members;
 }
 
 std::string_view StepName(model::RemovalStep step) {
@@ -119,15 +120,14 @@ std::string_view StepName(model::RemovalStep step) {
   return "";
 }
 
-/// [{"raft_id":3,"http":"..","step":"recorded"},...]
-std::string RemovalsJson(const model::Cluster& cluster) {
-  std::string out;
+boost::json::array RemovalsJson(const model::Cluster& cluster) {
+  boost::json::array removals;
   for (const model::RemovalJob& job : RemovalsOf(cluster)) {
-    out += (out.empty() ? "" : ",") + std::string("{\"raft_id\":") +
-           std::to_string(job.raft_id.value()) + ",\"http\":" + Quote(job.http_address) +
-           ",\"step\":" + Quote(StepName(job.step)) + "}";
+    removals.push_back(boost::json::object{{"raft_id", job.raft_id.value()},
+                        {"http", job.http_address},
+                        {"step", std::string(StepName(job.step))}});
   }
-  return "[" + out + "]";
+  return removals;
 }
 
 std::string_view StateName(NodeState state) {
@@ -162,17 +162,19 @@ void ReplyState(const CallPtr& call) {
   const bool shows_digests = CheckRight(call->principal(), Right::kAdmin).has_value();
   const Digest full = shows_digests ? cluster.full_digest() : Digest{0};
   const Digest shown = shows_digests ? cluster.public_digest() : Digest{0};
-  call->Json("{\"index\":" + std::to_string(cluster.index().value()) +
-             ",\"term\":" + std::to_string(cluster.term().value()) +
-             ",\"applied\":" + std::to_string(view->applied.value()) + ",\"digest\":\"" +
-             DigestText(full) + "\",\"public_digest\":\"" + DigestText(shown) +
-             "\",\"state\":" + Quote(StateName(member.identity().state)) +
-             ",\"raft_id\":" + std::to_string(member.identity().raft_id.value()) +
-             ",\"raft_term\":" + std::to_string(member.leadership().term.value()) +
-             ",\"leader\":" + Quote(member.LeaderAddress().raft) +
-             ",\"feature_level\":" + std::to_string(model::LevelNumber(cluster.feature_level())) +
-             ",\"members\":" + MembersJson(cluster, member.configuration()) +
-             ",\"removals\":" + RemovalsJson(cluster) + "}");
+  call->Json(boost::json::serialize(boost::json::object{
+      {"index", cluster.index().value()},
+      {"term", cluster.term().value()},
+      {"applied", view->applied.value()},
+      {"digest", DigestText(full)},
+      {"public_digest", DigestText(shown)},
+      {"state", std::string(StateName(member.identity().state))},
+      {"raft_id", member.identity().raft_id.value()},
+      {"raft_term", member.leadership().term.value()},
+      {"leader", member.LeaderAddress().raft},
+      {"feature_level", model::LevelNumber(cluster.feature_level())},
+      {"members", MembersJson(cluster, member.configuration())},
+      {"removals", RemovalsJson(cluster)}}));
 }
 
 void AnswerPing(const CallPtr& call) {

@@ -8,6 +8,8 @@
 
 #include <boost/json.hpp>
 
+#include <boost/json.hpp>
+
 #include "base/numbers.h"
 #include "http/error_body.h"
 #include "server/api/on_worker.h"
@@ -38,9 +40,9 @@ void TransferLeader(const CallPtr& call) {
     const auto leader = TransferLeadership(
         {context.member, context.store, context.membership.peers, context.clock}, address);
     if (!leader) return FailTransfer(call, leader.error());
-    const bool is_temporary = context.membership.tie_breakers.Has(leader->raft);
-    call->Json("{\"id\":" + std::to_string(leader->id.value()) + ",\"addr\":" +
-               http::JsonQuote(leader->http) + (is_temporary ? ",\"tie-breaker\":true}" : "}"));
+    boost::json::object body{{"id", leader->id.value()}, {"addr", leader->http}};
+    if (context.membership.tie_breakers.Has(leader->raft)) body["tie-breaker"] = true;
+    call->Json(boost::json::serialize(body));
   });
 }
 

@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include <boost/json.hpp>
+
 #include "http/error_body.h"
 #include "server/api/routes.h"
 
@@ -38,12 +40,12 @@ void Ready(const CallPtr& call) {
     call->Json(R"({"ready":true})");
     return;
   }
-  std::string body = R"({"ready":false,"code":)" + http::JsonQuote(reason->code);
+  boost::json::object body{{"ready", false}, {"code", reason->code}};
   if (MaySeeReasons(call)) {
-    body +=
-        ",\"text\":" + http::JsonQuote(reason->text) + ",\"do\":" + http::JsonQuote(reason->advice);
+    body["text"] = reason->text;
+    body["do"] = reason->advice;
   }
-  call->Reply(503, "application/json", body + "}\n");
+  call->Reply(503, "application/json", boost::json::serialize(body) + "\n");
 }
 
 void GetHealth(const CallPtr& call) {
