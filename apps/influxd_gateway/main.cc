@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "apps/version.h"
-#include "base/limits.h"
 #include "base/go/go_flags.h"
 #include "base/journal.h"
+#include "base/limits.h"
 #include "base/log.h"
 #include "base/log_queue.h"
 #include "base/os/named_file.h"
@@ -82,8 +82,9 @@ Result<server::NodeConfig> LoadNodeConfig(const Flags& flags, FileSystem& files)
     const std::string usual = folder + "/influxdb.conf";
     if (path.empty() && ::access(usual.c_str(), F_OK) == 0) path = usual;
   }
-  const Result<std::string> text =
-      path.empty() || path == "/dev/null" ? "" : ReadNamedFile(files, path, limits::kTomlFileBytesMax);
+  const Result<std::string> text = path.empty() || path == "/dev/null"
+                                       ? ""
+                                       : ReadNamedFile(files, path, limits::kTomlFileBytesMax);
   if (!text) return Annotate(text.error(), "-config");
   Result<server::NodeConfig> config = server::ReadNodeConfig(*text, Variable);
   if (!config) return Annotate(config.error(), "configuration " + path);

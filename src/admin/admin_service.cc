@@ -130,7 +130,8 @@ void AdminService::Parts::FailRemoval(const ExchangePtr& exchange,
     response.headers.Set(http::kErrorKindHeader, http::HeaderValue(error.kind));
   }
   if (!error.cause.empty()) {
-    response.body = http::Body(AdminJson({{"error", error.message}, {"cause", error.cause}}) + "\n");
+    response.body =
+        http::Body(AdminJson({{"error", error.message}, {"cause", error.cause}}) + "\n");
   }
   exchange->Respond(std::move(response));
 }

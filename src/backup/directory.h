@@ -39,8 +39,7 @@ inline constexpr std::uint64_t kMetaFileBytesMax = std::uint64_t{1} << 30;
 /// Reads and parses a manifest. If it omits a shard's database and policy, as InfluxDB's can, they
 /// are taken from the `.meta` file.
 [[nodiscard]] Result<Manifest> ReadManifest(Store& store, const std::string& name);
-/// Reads the manifest's `.meta` file for wire::DecodePortableBackup, and checks its SHA-256. If the
-/// file was copied as text, the added byte-order mark and carriage returns are removed.
+/// Reads the manifest's `.meta` file for wire::DecodePortableBackup, and checks its SHA-256.
 [[nodiscard]] Result<std::string> ReadMetaFile(Store& store, const MetaEntry& meta);
 
 /// Checks `bytes`, the content of the file `name`, against its checksum file. kNotFound if it has

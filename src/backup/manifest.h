@@ -66,6 +66,8 @@ struct ArchiveEntry {
   Proof proof = Proof::kUnrecorded;
   /// It holds one replica that was not compared with the others, as -skip-compare allows.
   bool is_uncompared = false;
+
+  [[nodiscard]] bool is_proved() const { return proof >= Proof::kStream; }
   friend bool operator==(const ArchiveEntry&, const ArchiveEntry&) = default;
 };
 

@@ -23,8 +23,7 @@ bool IsSelected(const std::string& name, const std::string& wanted) {
 
 Need NeedOfListedShard(const ShardWork& shard) {
   if (!shard.archive && LargestCopyBytes(shard) <= kEmptyCopyBytesMax) return Need::kRecheck;
-  if (!shard.archive || !shard.may_reuse || shard.archive->proof == Proof::kNone)
-    return Need::kCopy;
+  if (!shard.archive || !shard.may_reuse || !shard.archive->is_proved()) return Need::kCopy;
   Need need = Need::kNothing;
   for (const auto& [node, now] : shard.copies) {
     const auto before = shard.archive->copies.find(node);
@@ -35,11 +34,7 @@ Need NeedOfListedShard(const ShardWork& shard) {
     // A copy that has opened without its files can be listed just as it was before it had any.
     if (before->second != now || now.bytes <= kEmptyCopyBytesMax) need = Need::kRecheck;
   }
-  if (shard.archive->proof != Proof::kUnrecorded) return need;
-  const auto has_its_size = [&](const auto& copy) {
-    return datanode::IsExactSize(copy.second.bytes, shard.archive->tsm_bytes);
-  };
-  return std::ranges::any_of(shard.copies, has_its_size) ? Need::kRecheck : Need::kCopy;
+  return need;
 }
 
 }  // namespace
@@ -154,19 +149,12 @@ void SkipComparison(ShardWork* shard) {
 void ReuseArchive(ShardWork* shard) {
   if (!shard->archive) return;
   shard->need = Need::kNothing;
-  ArchiveEntry& archive = *shard->archive;
-  if (archive.proof == Proof::kUnrecorded) {
-    // Nothing shows that it holds the copies that were not listed.
-    archive.copies.clear();
-    archive.proof = Proof::kSize;
-  }
-  for (const auto& [node, stamp] : shard->copies) archive.copies[node] = stamp;
+  for (const auto& [node, stamp] : shard->copies) shard->archive->copies[node] = stamp;
 }
 
 bool MayHaveFiles(const ShardWork& shard, NodeId owner) {
   const bool may_have_had_points =
-      shard.archive && (shard.archive->tsm_bytes > 0 || shard.archive->proof == Proof::kNone ||
-                        shard.archive->proof == Proof::kUnrecorded);
+      shard.archive && (shard.archive->tsm_bytes > 0 || !shard.archive->is_proved());
   return may_have_had_points || shard.copies.at(owner).bytes == 0 ||
          LargestCopyBytes(shard) > kEmptyCopyBytesMax;
 }

@@ -41,12 +41,8 @@ using Listings = std::map<NodeId, Listing>;
 enum class Need : std::uint8_t {
   kNothing,  ///< The earlier archive is current, or there is no copy to read.
   /// The copies must be streamed to find out whether they hold anything new. This applies if only
-  /// their modification times changed, as after a restart; if they are as small as empty copies; or
-  /// if the archive is from an earlier release and has the size of one copy.
+  /// their modification times changed, as after a restart, or if they are as small as empty copies.
   kRecheck,
-  /// The archive is from an earlier release and matches one of the copies. It is current if a
-  /// comparison shows that all copies are equal.
-  kComparison,
   kCopy,
 };
 

@@ -55,7 +55,7 @@ TEST_F(BackupPlan, AnArchiveWithoutAProofIsNeverReusedUnchecked) {
     return NeedAndDoubts().first;
   };
   EXPECT_EQ(need_with(Proof::kNone, 100), Need::kCopy);
-  EXPECT_EQ(need_with(Proof::kUnrecorded, 100), Need::kRecheck);
+  EXPECT_EQ(need_with(Proof::kUnrecorded, 100), Need::kCopy);
   EXPECT_EQ(need_with(Proof::kUnrecorded, 50), Need::kCopy);
   EXPECT_EQ(need_with(Proof::kSize, 100), Need::kNothing);
 }
@@ -87,7 +87,7 @@ TEST_F(BackupPlan, OnlyABusyShardWithoutADoubtSkipsItsComparison) {
   EXPECT_FALSE(skips([](ShardWork& shard) { shard.doubts = {"a queue"}; }));
   EXPECT_FALSE(skips([](ShardWork& shard) { shard.outranked = {NodeId(1)}; }));
   EXPECT_FALSE(skips([](ShardWork& shard) { shard.copies.erase(NodeId(1)); }));
-  EXPECT_FALSE(skips([](ShardWork& shard) { shard.need = Need::kComparison; }));
+  EXPECT_FALSE(skips([](ShardWork& shard) { shard.need = Need::kRecheck; }));
   at(3).copies[id_] = {1, {1}};
   EXPECT_FALSE(skips()) << "a node that is no owner has a copy";
 }

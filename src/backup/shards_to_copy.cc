@@ -42,12 +42,6 @@ bool FlushChangedCopies(Nodes& nodes, const std::vector<ShardWork>& shards) {
   return !tasks_by_node.empty();
 }
 
-/// A copy in which a stream found nothing that the shard's archive lacks.
-struct UnchangedCopy {
-  datanode::FileTally files;
-  datanode::StreamConfirmation confirmation;
-};
-
 /// Returns whether the node sends a file or a tombstone that is newer than `time`. A false result
 /// is no proof, because a node can end a stream early without an error.
 Result<bool> StreamsNewerFile(Nodes& nodes, const std::string& address, const ShardWork& shard,
@@ -62,17 +56,15 @@ Result<bool> StreamsNewerFile(Nodes& nodes, const std::string& address, const Sh
 /// Checks whether the archive has all data of the copy. Returns nullopt if the copy may have more.
 /// The function streams all files, because only a full stream can be confirmed. It can stop at the
 /// header of the last TSM file, because a tombstone comes before its file.
-Result<std::optional<UnchangedCopy>> CheckCopyUnchanged(Nodes& nodes, datanode::Throttle& throttle,
-                                                        const ShardWork& shard, NodeId node) {
+Result<std::optional<datanode::StreamConfirmation>> CheckCopyUnchanged(Nodes& nodes,
+                                                                       datanode::Throttle& throttle,
+                                                                       const ShardWork& shard,
+                                                                       NodeId node) {
   const std::string& address = nodes.AddressOf(node);
   const CopyStamp now = shard.copies.at(node);
   std::optional<WallTime> saved;  // The archive holds the files up to this time.
   if (shard.archive && now.bytes > kEmptyCopyBytesMax) {
     saved = shard.archive->copies.at(node).modified;
-    // In a manifest from an earlier release, the recorded time may be too late, because such a
-    // release advances it after a single unconfirmed stream.
-    if (shard.archive->proof == Proof::kUnrecorded)
-      saved = std::min(*saved, shard.archive->copied_at);
     const Result<bool> has_changed = StreamsNewerFile(nodes, address, shard, *saved);
     if (!has_changed) return tl::unexpected(has_changed.error());
     if (*has_changed) return std::nullopt;
@@ -95,48 +87,37 @@ Result<std::optional<UnchangedCopy>> CheckCopyUnchanged(Nodes& nodes, datanode::
     if (Status read = tsm::Copy(**stream, file->size, discard); !read)
       return tl::unexpected(read.error());
   }
-  const datanode::FileTally files = (*stream)->tally();
-  return nodes.Confirm(shard, node, files)
-      .map([&](const datanode::StreamConfirmation& confirmation) {
-        return std::optional(UnchangedCopy{files, confirmation});
-      });
+  return nodes.Confirm(shard, node, (*stream)->tally()).map([](const auto& confirmation) {
+    return std::optional(confirmation);
+  });
 }
 
 /// Streams the copies of a shard whose `need` is kRecheck, to decide whether it must be backed up.
 /// After any failure it is backed up, and the transfer reports the error if it occurs again.
 void RecheckShardCopies(Nodes& nodes, datanode::Throttle& throttle, ShardWork& shard) {
   shard.need = Need::kCopy;
-  const bool is_unrecorded = shard.archive && shard.archive->proof == Proof::kUnrecorded;
-  bool matches_archive_size = false;
   std::set<NodeId> unconfirmed;
   for (const auto& entry : shard.copies) {
     const NodeId node = entry.first;
-    if (shard.archive && !is_unrecorded && entry.second.bytes > kEmptyCopyBytesMax &&
+    if (shard.archive && entry.second.bytes > kEmptyCopyBytesMax &&
         shard.archive->copies.at(node) == entry.second) {
       continue;
     }
-    std::optional<UnchangedCopy> copy;
+    std::optional<datanode::StreamConfirmation> copy;
     static_cast<void>(nodes.Call(node, [&](const std::string&) {
       return CheckCopyUnchanged(nodes, throttle, shard, node).map([&](const auto& found) {
         copy = found;
       });
     }));
-    if (!copy || copy->confirmation.is_contradicted()) return;
-    if (!copy->confirmation.is_whole()) unconfirmed.insert(node);
-    if (is_unrecorded && copy->files.tsm_bytes == shard.archive->tsm_bytes)
-      matches_archive_size = true;
+    if (!copy || copy->is_contradicted()) return;
+    if (!copy->is_whole()) unconfirmed.insert(node);
   }
   if (!shard.archive) {
     shard.need = Need::kNothing;
     shard.unconfirmed = std::move(unconfirmed);
     return;
   }
-  if (!unconfirmed.empty() || (is_unrecorded && !matches_archive_size)) return;
-  if (is_unrecorded && shard.copies.size() > 1) {
-    shard.need = Need::kComparison;
-  } else {
-    ReuseArchive(&shard);
-  }
+  if (unconfirmed.empty()) ReuseArchive(&shard);
 }
 
 }  // namespace

@@ -92,6 +92,11 @@ std::vector<std::string> NodeConfig::FindLeaks() const {
         "/debug/vars needs no password, and shows those of subscriptions; set [http] pprof-enabled "
         "and pprof-auth-enabled to true on the data node, after debug-user on the meta servers");
   }
+  if (http_auth && stores_statistics) {
+    leaks.emplace_back(
+        "every user can read the passwords of subscriptions from _internal; set [monitor] "
+        "store-enabled = false on the data node");
+  }
   return leaks;
 }
 
@@ -116,6 +121,7 @@ Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
   reader.Read("http", "prom-read-auth-enabled", &config.prom_read_auth);
   reader.Read("http", "pprof-enabled", &config.pprof);
   reader.Read("http", "pprof-auth-enabled", &config.pprof_auth);
+  reader.Read("monitor", "store-enabled", &config.stores_statistics);
   reader.Read("tls", "min-version", &config.tls_policy.min_version);
   reader.Read("tls", "max-version", &config.tls_policy.max_version);
   reader.Read("tls", "ciphers", &config.tls_policy.ciphers);

@@ -39,6 +39,8 @@ struct NodeConfig {
   bool pprof = true;
   bool pprof_auth = false;
 
+  bool stores_statistics = true;  ///< In the database `_internal`.
+
   /// The node's TCP address in the metadata.
   [[nodiscard]] std::string TcpAddress() const;
   /// One sentence for each setting by which a caller gets more than it was granted.

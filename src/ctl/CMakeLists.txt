@@ -22,7 +22,7 @@ almanac_library(ctl
           backup/accepted_losses.cc backup/disturbed_shards.cc backup/location.cc backup/statistics_access.cc
           commands/maintenance.cc commands/placement.cc
           usage/measurements.cc usage/usage_command.cc usage/usage_text.cc output/wrapped_text.cc
-  DEPS almanac_backup almanac_datanode almanac_credentials almanac_http_client almanac_http_identify
+  DEPS almanac_backup almanac_datanode almanac_credentials almanac_http_client almanac_http_identify Boost::json
   PRIVATE_DEPS almanac almanac_http_json almanac_model almanac_server_config almanac_wire)
 almanac_test(ctl_test PROGRAM tool_tests
   SOURCES commands/config_test.cc output/metadata_changes_test.cc next_steps_test.cc prompt_input_test.cc commands/removals_test.cc run_test.cc output/table_test.cc

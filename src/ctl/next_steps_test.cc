@@ -95,16 +95,6 @@ TEST(CtlLeases, ShowsExpiredClaimsOnlyInJson) {
   EXPECT_NE(as_json.out.find("merge/0/ended"), std::string::npos) << as_json.out;
 }
 
-TEST_F(CtlNextStep, TellsAMissingJobFromAMissingRouteInAnyWording) {
-  const auto next = [&] { return NextOf(Call("influxd-ctl", {"-bind", node_.address(), "jobs"})); };
-  Refuse("/jobs", 404, "page not found");
-  EXPECT_EQ(next(), "");
-  for (const char* text : {"404 page not found\n", "any wording"}) {
-    node_.Set("/jobs", 404, text);
-    EXPECT_EQ(next(), "this server has no shard jobs; upgrade every meta node\n");
-  }
-}
-
 TEST_F(CtlNextStep, LeadsToTheFirstAdminUser) {
   Refuse("/show-cluster", 400, "must create admin user first");
   const std::string next = NextOf(CallAsPerson("influxd-ctl", {"-bind", node_.address(), "show"}));

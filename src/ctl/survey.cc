@@ -196,11 +196,10 @@ std::string NameShards(const std::vector<std::uint64_t>& ids) {
 
 CommandResult CheckCopiesElsewhere(Invocation& invocation, const std::string& meta,
                                    const std::string& address, std::uint64_t shard) {
-  // Almanac asks the owners itself, but release 0.1.0 lets the last data node go.
+  // Almanac asks the owners itself.
   if (const auto nodes = invocation.Send(NodesQuestion(meta));
       nodes && nodes->headers.Get("Almanac-Group")) {
-    const auto cluster = ParseCluster(nodes->body);
-    if (cluster && (shard != 0 || cluster->data.size() > 1)) return {};
+    return {};
   }
   const auto answer = invocation.Send(Question{"GET", meta, "/show-shards", {}});
   if (!answer) {

@@ -9,7 +9,7 @@
 #include "base/os/socket.h"
 #include "model/lookups.h"
 #include "server/announcements/secret_marks.h"
-#include "supervisor/census/file_notes.h"
+#include "supervisor/losses/file_notes.h"
 #include "tls/context.h"
 
 namespace almanac::apps {

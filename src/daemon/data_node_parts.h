@@ -22,8 +22,8 @@
 #include "server/nodes/data_nodes.h"
 #include "server/watch/departed_hosts.h"
 #include "supervisor/copies/file_copies.h"
-#include "supervisor/jobs/orders/adoption.h"
-#include "supervisor/jobs/orders/shard_moves.h"
+#include "supervisor/orders/adoption.h"
+#include "supervisor/orders/shard_moves.h"
 #include "supervisor/supervisor.h"
 
 namespace almanac::apps {

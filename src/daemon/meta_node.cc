@@ -28,7 +28,7 @@
 #include "server/tie_breaker/tie_breakers.h"
 #include "server/upgrade/upgrade_gate.h"
 #include "store/store.h"
-#include "supervisor/jobs/orders/self_healer.h"
+#include "supervisor/orders/self_healer.h"
 
 namespace almanac::apps {
 namespace {
@@ -210,7 +210,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
           .access = {auth, passwords, config.meta.new_user_rights == "admin"},
           .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases,
                    supervisor.census(), supervisor.verifier(),
-                   std::bind_front(&supervisor::ReturnWatch::RenewMarker, &supervisor.losses()),
+                   std::bind_front(&supervisor::ReturnWatch::RenewMarker, &supervisor.disks()),
                    supervisor.verdicts(), expiries},
           .jobs = {job_starter, healer},
           .observed = {announcements, HealthFrom(), MetricsFrom(), requests},

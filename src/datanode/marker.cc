@@ -14,10 +14,9 @@ ShardPath PathOfMarker(std::uint64_t epoch) {
 
 }  // namespace
 
-Status CreateMarker(const Client& client, const std::string& address, std::uint64_t epoch,
-                    bool has_file) {
+Status CreateMarker(const Client& client, const std::string& address, std::uint64_t epoch) {
   const ShardPath path = PathOfMarker(epoch);
-  if (Status created = client.CreateShard(address, path); !created || !has_file) return created;
+  if (Status created = client.CreateShard(address, path); !created) return created;
   return PointEncoder::For("marker#!~#present", tsm::ValueType::kBoolean)
       .and_then([](PointEncoder encoder) { return encoder.Encode(0, 1, ""); })
       .and_then([&](std::string point) {

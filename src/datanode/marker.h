@@ -32,11 +32,11 @@ inline constexpr std::uint64_t kFirstMarkerId = std::uint64_t{1} << 62U;
 
 class Client;
 
-/// Creates the marker with a few bytes in its write-ahead log. With `has_file`, the marker also
+/// Creates the marker with a few bytes in its write-ahead log. The marker also
 /// gets a flushed point, because some tools do not copy a directory that is empty. The call is
 /// idempotent.
 [[nodiscard]] Status CreateMarker(const Client& client, const std::string& address,
-                                  std::uint64_t epoch, bool has_file);
+                                  std::uint64_t epoch);
 
 /// Returns the size of the marker's TSM files. If the node lists no more than this size for the
 /// marker, the node has lost its write-ahead logs.

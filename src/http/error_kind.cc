@@ -21,7 +21,7 @@ constexpr std::array kHeaderValues = {
 };
 
 /// How the texts of servers without the header begin. Servers keep sending these beginnings,
-/// because released clients compare them.
+/// because the reference's clients compare them.
 constexpr std::array kFixedPrefixes = {
     KindText{ErrorKind::kStarting, "not open yet"},
     KindText{ErrorKind::kUnknownOutcome, "outcome unknown"},
@@ -31,9 +31,6 @@ constexpr std::array kFixedPrefixes = {
     KindText{ErrorKind::kNoAdminUser, "must create admin user first"},
     KindText{ErrorKind::kRemoved, "Removed meta node from raft cluster"},
 };
-
-/// The first release appends this to any cause, including "no leader".
-constexpr std::string_view kRemovalMayGoOn = "; the removal may be recorded";
 
 }  // namespace
 
@@ -51,7 +48,6 @@ ErrorKind ErrorKindOf(const Headers& headers, std::string_view text) {
     }
     return ErrorKind::kOther;
   }
-  if (text.find(kRemovalMayGoOn) != std::string_view::npos) return ErrorKind::kUnknownOutcome;
   for (const KindText& prefix : kFixedPrefixes) {
     if (text.starts_with(prefix.text)) return prefix.kind;
   }

@@ -24,8 +24,6 @@ TEST(ErrorKinds, ServersWithoutTheHeaderAreUnderstoodByTheirFixedTexts) {
   EXPECT_EQ(ErrorKindOf({}, "not open yet\n"), ErrorKind::kStarting);
   EXPECT_EQ(ErrorKindOf({}, "no leader"), ErrorKind::kNotDone);
   EXPECT_EQ(ErrorKindOf({}, "outcome unknown: no leader"), ErrorKind::kUnknownOutcome);
-  EXPECT_EQ(ErrorKindOf({}, "no leader; the removal may be recorded, and goes on by itself"),
-            ErrorKind::kUnknownOutcome);
   EXPECT_EQ(ErrorKindOf({}, "must create admin user first"), ErrorKind::kNoAdminUser);
   EXPECT_EQ(ErrorKindOf({}, "node not found: no leader"), ErrorKind::kOther);
 }

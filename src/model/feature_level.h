@@ -34,6 +34,10 @@ enum class FeatureLevel : std::uint32_t {
   return static_cast<std::uint32_t>(level);
 }
 
+/// The level of the last release. Below it, a server only replays, serves data nodes and changes of
+/// membership, and raises the level. So only Apply() and the codecs know the earlier levels.
+inline constexpr FeatureLevel kFloorLevel = FeatureLevel::kCreates;
+
 /// The highest level that this program can apply.
 inline constexpr FeatureLevel kSupportedLevel{LevelNumber(FeatureLevel::kEnd) - 1};
 

@@ -64,8 +64,9 @@ struct Client::Call {
   std::string object;  ///< The key or prefix that errors name.
   Request request;
   Body body = nullptr;
-  std::string_view required_element = {};  ///< If set, an XML element that a success must contain.
-  std::string_view tolerated_code = {};    ///< An error code that the caller handles.
+  std::string_view required_element =
+      {};                                ///< If set, the root of the XML that a success must have.
+  std::string_view tolerated_code = {};  ///< An error code that the caller handles.
   std::size_t download_bytes = 0;
   Duration time = kAttemptBaseTimeout;
 };
@@ -280,7 +281,7 @@ Result<Upload> Client::BeginUpload(const std::string& key) {
   const Call call{.action = "write",
                   .object = key,
                   .request = {"POST", key, {{"uploads", ""}}, settings_.encryption_headers},
-                  .required_element = "UploadId"};
+                  .required_element = "InitiateMultipartUploadResult"};
   return Send(call, {}).map(
       [&key](const Reply& reply) { return Upload{key, reply.xml.TextOf("UploadId")}; });
 }

@@ -44,8 +44,10 @@ XmlElement ParseXml(std::string_view xml) {
   if (!parser || xml.size() > INT_MAX) return {};
   XmlReading reading{parser.get()};
   XML_SetUserData(parser.get(), &reading);
-  XML_SetStartDoctypeDeclHandler(parser.get(), [](void* data, const char*, const char*, const char*,
-                                                  int) { XML_StopParser(XmlReading::Of(data).parser, XML_FALSE); });
+  XML_SetStartDoctypeDeclHandler(parser.get(),
+                                 [](void* data, const char*, const char*, const char*, int) {
+                                   XML_StopParser(XmlReading::Of(data).parser, XML_FALSE);
+                                 });
   XML_SetStartElementHandler(parser.get(), [](void* data, const char* name, const char**) {
     XmlReading& at = XmlReading::Of(data);
     at.open.push_back({name});

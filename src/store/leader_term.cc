@@ -12,6 +12,7 @@ TermWatch::TermWatch(Store& store, const Clock& clock) : store_(store), clock_(c
 
 std::shared_ptr<LeaderTerm> TermWatch::current() {
   const auto consensus = store_.consensus();
+  if (store_.is_below_floor()) return nullptr;
   std::unique_lock lock(mutex_);
   // A raft loop that has stalled or stopped announces nothing.
   if (is_stopped_ || !serving_ || consensus == nullptr || !consensus->leadership().is_serving) {

@@ -59,7 +59,7 @@ class TermWatch final : public StoreObserver {
   /// Construct it before the store is attached. Both arguments must outlive it.
   TermWatch(Store& store, const Clock& clock);
 
-  /// Null unless this server serves as the leader. Never blocks.
+  /// Null unless this server serves as the leader, at model::kFloorLevel or above. Never blocks.
   [[nodiscard]] std::shared_ptr<LeaderTerm> current();
   /// Frees the terms that have ended, which can take too long for a loop. Call it periodically.
   void Tick();

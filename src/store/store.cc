@@ -194,6 +194,11 @@ std::optional<model::Origin> Store::CarriedOrigin(const model::Command& command,
                        origin.address.substr(0, model::kOriginTextBytesMax)};
 }
 
+bool Store::is_below_floor() const {
+  const auto cluster = view()->cluster;
+  return cluster->feature_level() < model::kFloorLevel && cluster->group_id() != model::GroupId{};
+}
+
 Status Store::CheckFeature(model::FeatureLevel level) const {
   const model::FeatureLevel current = view()->cluster->feature_level();
   if (level <= current) return {};

@@ -102,6 +102,12 @@ class Store final : public consensus::StateMachine {
   /// Succeeds if the cluster has reached `level`. Otherwise the leader returns kPrecondition with
   /// the servers to upgrade; other servers, whose state may be stale, return kNotLeader.
   [[nodiscard]] Status CheckFeature(model::FeatureLevel level) const;
+  /// Whether this server is in a cluster that has not reached model::kFloorLevel.
+  [[nodiscard]] bool is_below_floor() const;
+  /// Fails as CheckFeature() does while that is so.
+  [[nodiscard]] Status CheckFloor() const {
+    return is_below_floor() ? CheckFeature(model::kFloorLevel) : Status();
+  }
 
   /// `done` runs with a view that contains everything committed before the call. On the leader
   /// only.

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Watches the data nodes, and changes them while this server leads.
-foreach(part census fitness gateways placement copies jobs losses disks verify)
+foreach(part census losses fitness gateways placement copies jobs ledger disks verify orders)
   add_subdirectory(${part})
 endforeach()
 almanac_library(supervisor SOURCES observer.cc process_events.cc supervisor.cc

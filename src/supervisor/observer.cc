@@ -21,7 +21,6 @@ constexpr std::chrono::seconds kBetweenObservations{1};
 std::vector<model::Command> NewObservations(const model::Cluster& cluster,
                                             const CensusReport& report, RaftId self, Instant now) {
   std::vector<model::Command> commands;
-  if (cluster.feature_level() < model::NoteLeader::kLevel) return commands;
   const model::Observations& noted = model::ObservationsOf(cluster);
   if (noted.leader != self) commands.emplace_back(model::NoteLeader{self});
   for (const DataNodeReport& node : report.nodes) {

@@ -78,7 +78,6 @@ std::vector<model::NoteProcess> ProcessEvents::Plan(const model::Cluster& cluste
     // While a node is down, its presence does not tell when its last process started.
     const bool is_new =
         node.state != DataNodeState::kDown && std::exchange(followed.restarts, restarts) < restarts;
-    if (cluster.feature_level() < model::NoteProcess::kLevel) continue;
     const auto found = std::ranges::find(processes, id, &model::NotedProcess::node);
     const model::NotedProcess noted = found == processes.end() ? model::NotedProcess{id} : *found;
     if (is_new && !IsRestartReported(cluster, report, node, noted)) followed.owes_restart = true;

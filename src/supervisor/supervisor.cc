@@ -20,11 +20,7 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
       send_leader_hint_(effects.send_leader_hint),
       terms_(effects.store, effects.clock),
       job_store_(effects.store, terms_, effects.clock),
-      jobs_(config,
-            {job_store_, effects.copies, effects.nodes, effects.clock, effects.random,
-             [this] { return census_.report(); },
-             [this](NodeId node) { return losses_.WhyUnconfirmed(node); }},
-            step_down_time),
+      inference_(WatchesActivity(config)),
       census_({.store = effects.store,
                .announced = effects.announced,
                .nodes = effects.nodes,
@@ -38,20 +34,18 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
                .is_uploading = [this](NodeId node) { return jobs_.IsUploadingTo(node); },
                .watches_activity = WatchesActivity(config),
                .find_wrong_clocks = effects.find_wrong_clocks,
-               .is_dns_failing = effects.is_dns_failing}),
+               .is_dns_failing = effects.is_dns_failing,
+               .inference = &inference_}),
+      jobs_(config,
+            {job_store_, effects.copies, effects.nodes, effects.clock, effects.random, census_},
+            step_down_time),
+      ledger_(job_store_, census_, effects.clock, Verifier::TickOf(config)),
       deletes_({effects.clock, [this] { return terms_.current(); },
                 [this] { return census_.report(); }, effects.list_deletes}),
-      verifier_(config, {job_store_, effects.paced_copies, effects.copies, effects.clock,
-                         [this] { return census_.report(); }, [this] { census_.Hurry(); },
-                         [this](Instant not_before, bool is_urgent) {
-                           using enum Urgency;
-                           return census_.RefreshActivity(not_before,
-                                                          is_urgent ? kAtOnce : kSparing);
-                         },
-                         [this](Instant since) { return deletes_.FindDeleting(since); },
-                         [this] { return jobs_.ShardsToVerify(); }}),
-      losses_(config.auto_refill, {job_store_, census_, effects.nodes, effects.disks, effects.clock,
-                                   effects.random, effects.stop}),
+      verifier_(config, {job_store_, effects.paced_copies, effects.copies, effects.clock, census_,
+                         ledger_, deletes_, jobs_}),
+      disks_(config.auto_refill, {job_store_, census_, ledger_, effects.nodes, effects.disks,
+                                  effects.clock, effects.random, effects.stop}),
       verdicts_(effects.store, census_, effects.clock),
       observer_(effects.store, terms_, census_, effects.background, effects.clock),
       first_report_(effects.background, effects.clock) {}
@@ -73,8 +67,9 @@ void Supervisor::Tick() {
   PublishFirstReport();
   jobs_.Tick();
   verifier_.Tick();
+  ledger_.Tick();
   deletes_.Tick();
-  losses_.Tick();
+  disks_.Tick();
   verdicts_.Tick();
   if (const auto term = send_leader_hint_ ? terms_.current() : nullptr) {
     SendLeaderHints(*term, store_, *census_.report(), clock_.Now(), send_leader_hint_);
@@ -89,7 +84,8 @@ void Supervisor::Stop() {
   census_.Stop();
   verifier_.Stop();
   deletes_.Stop();
-  losses_.Stop();
+  disks_.Stop();
+  ledger_.Stop();
   jobs_.Stop();
 }
 

@@ -21,6 +21,8 @@
 #include "supervisor/gateways/leader_hints.h"
 #include "supervisor/gateways/verdict_desk.h"
 #include "supervisor/jobs/driver/job_driver.h"
+#include "supervisor/ledger/ledger.h"
+#include "supervisor/losses/loss_inference.h"
 #include "supervisor/observer.h"
 #include "supervisor/verify/delete_watch.h"
 #include "supervisor/verify/verifier.h"
@@ -65,7 +67,7 @@ class Supervisor {
   [[nodiscard]] JobDriver& jobs() { return jobs_; }
   [[nodiscard]] DeleteWatch& deletes() { return deletes_; }
   [[nodiscard]] Verifier& verifier() { return verifier_; }
-  [[nodiscard]] ReturnWatch& losses() { return losses_; }
+  [[nodiscard]] ReturnWatch& disks() { return disks_; }
   [[nodiscard]] VerdictDesk& verdicts() { return verdicts_; }
 
   /// Starts what is due. Call it a few times a second, from one thread. It never blocks.
@@ -81,11 +83,13 @@ class Supervisor {
   const SendLeaderHint send_leader_hint_;
   store::TermWatch terms_;
   ReplicatedJobStore job_store_;
-  JobDriver jobs_;
+  LossInference inference_;
   Census census_;
+  JobDriver jobs_;
+  Ledger ledger_;
   DeleteWatch deletes_;
   Verifier verifier_;
-  ReturnWatch losses_;
+  ReturnWatch disks_;
   VerdictDesk verdicts_;
   Observer observer_;
   PeriodicTask first_report_;

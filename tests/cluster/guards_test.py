@@ -110,6 +110,17 @@ class Guards(unittest.TestCase):
         self.root.must("user", "change-password", long, hash=kit.HASH)
         self.root.must("user", "delete", long)
 
+    def test_a_new_text_has_a_limit(self):
+        long = "t" * (64 * 1024 + 1)
+        subscription = {"Database": "db", "RetentionPolicy": "autogen", "Name": "s", "Mode": "ALL"}
+        for command, limit, body in (
+                ("CreateUser", 1024, {"Name": "u", "Hash": long[:1025], "Admin": False}),
+                ("UpdateUser", 1024, {"Name": "root", "Hash": long[:1025]}),
+                ("CreateContinuousQuery", 65536, {"Database": "db", "Name": "q", "Query": long}),
+                ("CreateSubscription", 65536, {**subscription, "Destinations": ["udp://h:1"] * 8000})):
+            self.assert_refused(400, f"at most {limit} bytes", lambda: send(self.root, command, **body))
+        self.assertEqual(self.root.post("user", "create", "u", hash=kit.HASH + long[:1024])[0], 400)
+
 
 if __name__ == "__main__":
     harness.main()

@@ -91,7 +91,6 @@ const poll = async (entry) => {
       signal: abort.signal,
     });
     if (sender === login) renewLogin(response);
-    // An older leader answers an unknown route in plain text.
     const body = await (response.ok ? response.json() : response.json().catch(() => ({})));
     entry.status = response.status;
     // A failing health verdict arrives with status 503, and is data all the same.

@@ -35,9 +35,6 @@ const TASK_FILTERS = {
   all: { title: 'All', none: 'No tasks.' },
 };
 
-/** @type {(job: Job) => number} A leader of an older release counts only finished tasks. */
-const percentOf = (job) => job.percent || Math.floor(100 * job['shards-done'] / (job.shards || 1));
-
 /** @type {(job: Job) => Child} A known wait, and the longer of the two estimates, as influxd-ctl shows them. */
 const timeLeft = (job) => {
   const [whole, transfers] = [job['seconds-left'], job['transfer-seconds-left'] || 0];
@@ -54,8 +51,8 @@ const timeLeft = (job) => {
 export const jobsTable = (jobs) => table(['Job', 'State', 'Progress', 'Started (UTC)', 'Now'], jobs.map((job) => [
   h('a.nowrap', { href: linkTo('jobs', { id: job.id }) }, `${job.id} ${job.kind}`),
   state(job.state),
-  [!job.finished && h('div.nowrap', {}, h('progress', { 'max': 100, 'value': percentOf(job), 'aria-hidden': 'true' }),
-    ` ${percentOf(job)}% of its steps`),
+  [!job.finished && h('div.nowrap', {}, h('progress', { 'max': 100, 'value': job.percent, 'aria-hidden': 'true' }),
+    ` ${job.percent}% of its steps`),
     h('div.nowrap', {}, `${count(job['shards-done'])} of ${plural(job.shards, 'shard')} done`,
       Boolean(job['shards-running']) && `, ${count(job['shards-running'] || 0)} under way`,
       job['shards-failed'] > 0 && `, ${count(job['shards-failed'])} failed`),

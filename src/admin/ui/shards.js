@@ -106,12 +106,15 @@ const nextStep = (shard, node, nodes) => {
     return ['An owner runs, but is refused. The ', h('a', { href: linkTo('overview') }, 'overview'), ' gives the cause.'];
   }
   if (shard.health === 'unavailable') return 'Start an owner, or check its log for this shard.';
+  const [destination] = nodes.filter((each) => each.state !== 'down' && !each['unfit-for-shards'] && !shard.owners.some(({ id }) => id === each.id))
+    .sort((a, b) => a.bytes - b.bytes || a.shards - b.shards);
   if (shard.health === 'under-replicated') {
-    return [shard.owners.some(({ copy }) => copy === 'down') && 'Start the owner. If it is lost:', command('heal')];
+    const isDown = shard.owners.some(({ copy }) => copy === 'down');
+    const canHeal = destination || shard.owners.some(({ copy }) => copy === 'missing' || copy === 'incomplete');
+    if (canHeal) return [isDown && 'Start the owner. If it is lost:', command('heal')];
+    return [isDown && 'Start the owner. ', 'No other node can take a replica now; see the ', h('a', { href: linkTo('overview') }, 'overview'), '.'];
   }
   const source = shard.owners.find((owner) => owner.id === node);
-  const [destination] = nodes.filter((each) => each.state === 'up' && !shard.owners.some(({ id }) => id === each.id))
-    .sort((a, b) => a.bytes - b.bytes || a.shards - b.shards);
   return [h('div.muted', {}, 'None needed.', source && destination && ' To move it, for example:'),
     source && destination && command('move-shard', source.tcpAddr, destination.tcpAddr, shard.id)];
 };

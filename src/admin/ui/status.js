@@ -12,6 +12,7 @@ import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
 /** @typedef {{http_address: string, role: string, state: string, version?: string, certificate_expires?: string, 'tie-breaker'?: boolean}} Server */
 /**
  * @typedef {{id: number, state: string, problem?: string, version?: string, shards: number, bytes: number,
+ *            'unfit-for-shards'?: string,
  *            unfit_for_clients?: string, gateway?: boolean, capacity?: number, workload?: import('./workload.js').Figures}} NodeStatus
  */
 /**
@@ -93,10 +94,10 @@ const figures = (status) => {
     figure('Last backup', backup ? `${span(backup.age_seconds)} ago` : 'none'));
 };
 
-/** @type {(status: Status) => Child} A leader of release 0.2.0 does not group its reasons. */
+/** @type {(status: Status) => Child} */
 export const statusReport = (status) => [
   figures(status),
-  h('ul.reasons', {}, status.reasons.length > 0 ? (status.causes || status.reasons).map(causeItem) :
+  h('ul.reasons', {}, status.reasons.length > 0 ? status.causes.map(causeItem) :
     h(`li.reason.${toneOf(status.verdict)}`, {}, h('p', {}, state(status.verdict), ' The cluster reports no problem',
       (status.notes || []).some(({ code }) => code === 'maintenance') && ' apart from the planned maintenance', '.'))),
   noteList(status.notes || [], status.verdict !== 'ok'),

@@ -35,7 +35,9 @@ struct ModelBucket {
       }
       response.body += "</ListBucketResult>";
     } else if (has("uploads=")) {
-      response.body = "<ListMultipartUploadsResult/><UploadId>1</UploadId>";
+      response.body = request.method == "GET" ? "<ListMultipartUploadsResult/>"
+                                              : "<InitiateMultipartUploadResult><UploadId>1</"
+                                                "UploadId></InitiateMultipartUploadResult>";
     } else if (has("partNumber")) {
       parts.push_back(request.body);
       response.headers.Add("ETag", "e");

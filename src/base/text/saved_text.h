@@ -13,8 +13,8 @@
 
 namespace almanac {
 
-/// Returns UTF-8 without a byte-order mark. The mark alone says that `bytes` are UTF-16; other bytes
-/// are not converted. kInvalid, with the cause, for broken UTF-16 and for a zero byte.
+/// Returns UTF-8 without a byte-order mark. The mark alone says that `bytes` are UTF-16; other
+/// bytes are not converted. kInvalid, with the cause, for broken UTF-16 and for a zero byte.
 [[nodiscard]] Result<std::string> DecodeSavedText(std::string_view bytes);
 
 }  // namespace almanac

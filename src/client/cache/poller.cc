@@ -14,8 +14,8 @@
 namespace almanac::client {
 namespace {
 
-/// Old servers hold polls for ever. A connection that died unnoticed looks the same, so after about
-/// this long the server is asked whether it is there.
+/// The reference's servers hold polls for ever. A connection that died unnoticed looks the same, so
+/// after about this long the server is asked whether it is there.
 constexpr std::chrono::milliseconds kPollSpan{25'000};
 /// A bounded poll asks the server to respond after kWaitMin plus up to kWaitSpread. The watchdog
 /// leaves a server that is kWaitGrace late.

@@ -185,19 +185,6 @@ TEST_F(Execute, ALeaseWhoseAnswerIsLostMayBeHeld) {
   }
 }
 
-TEST_F(Execute, ARemovalThatMayBeRecordedHasAnUnknownOutcome) {
-  const auto is_removal = [](const http::ClientRequest& request) {
-    return request.url.ends_with("/remove");
-  };
-  const auto code_for = [&](const std::string& text) {
-    service_.SetOverride(Unavailable(is_removal, text));
-    return client_->RemoveMetaNode("m9:8091", false, milliseconds(300)).error().code;
-  };
-  EXPECT_EQ(code_for("no leader"), ClientErrorCode::kUnavailable);
-  EXPECT_EQ(code_for("no leader; the removal may be recorded, and goes on by itself"),
-            ClientErrorCode::kUnknownOutcome);
-}
-
 TEST_F(Execute, TheErrorHeaderCountsAndNotTheText) {
   service_.SetOverride([](const std::string& server, const http::ClientRequest& request) {
     auto response = Unavailable(IsExecute, "no leader")(server, request);

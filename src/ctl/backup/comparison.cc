@@ -26,22 +26,17 @@ namespace {
 
 /// Keeps a request far below the limit on forms.
 constexpr std::size_t kComparedPerJobMax = 5000;
-/// A leader of release 0.7.0 or older reports no bytes. It gets the time to read a shard at this
-/// rate.
-constexpr std::uint64_t kSlowBytesPerSecond = 5 << 20;
 constexpr std::chrono::milliseconds kFirstPollPause{20};
 constexpr std::chrono::milliseconds kPollPauseMax{500};
 
-/// False if the job has not advanced for `patience`. `largest` is the size of its largest shard.
-bool AwaitComparison(JobClient& client, std::uint64_t id, Duration patience,
-                     std::uint64_t largest) {
+/// False if the job has not advanced for `patience`.
+bool AwaitComparison(JobClient& client, std::uint64_t id, Duration patience) {
   const Clock& clock = client.invocation().environment().clock;
   Instant advanced_at = clock.Now();
   Instant since = advanced_at;
-  Duration allowance{};
   AdvanceWatch watch;
   ProgressReport report(client.invocation(), {.uses_stderr = true});
-  for (Duration pause = kFirstPollPause; clock.Now() < since + patience + allowance;
+  for (Duration pause = kFirstPollPause; clock.Now() < since + patience;
        pause = std::min<Duration>(2 * pause, kPollPauseMax)) {
     SleepFor(clock, pause);
     const JsonReply list = client.Get("/jobs");
@@ -51,10 +46,6 @@ bool AwaitComparison(JobClient& client, std::uint64_t id, Duration patience,
         jobs, [id](const boost::json::object& job) { return http::JsonNumber(job, "id") == id; });
     if (own == jobs.end() || !http::JsonText(*own, "finished").empty()) return true;
     report.Show(ProgressOfJob(*own));
-    if (!own->contains("bytes-advanced")) {
-      allowance =
-          std::chrono::seconds(std::min<std::uint64_t>(largest / kSlowBytesPerSecond, 86400));
-    }
     const Instant now = clock.Now();
     if (watch.HasAdvanced(*own)) since = advanced_at = now;
     if (http::JsonText(*own, "state") != "running" || now - advanced_at > kOtherJobsWaitMax)
@@ -71,11 +62,9 @@ CommandResult CompareInOneJob(JobClient& client, std::span<backup::ShardWork* co
                               Duration patience) {
   std::map<std::uint64_t, backup::ShardWork*> by_id;
   std::string ids;
-  std::uint64_t largest = 0;
   for (backup::ShardWork* shard : shards) {
     by_id[shard->path.id.value()] = shard;
     ids += (ids.empty() ? "" : ",") + std::to_string(shard->path.id.value());
-    largest = std::max(largest, backup::LargestCopyBytes(*shard));
   }
   const std::string request =
       std::string(model::kBackupRequestPrefix) + std::to_string(SystemRandom().Next());
@@ -84,7 +73,7 @@ CommandResult CompareInOneJob(JobClient& client, std::span<backup::ShardWork* co
   if (!plan) return tl::unexpected(plan.error());
   const std::uint64_t job = http::JsonNumber(*plan, "job");
   if (job == 0) return {};
-  if (!AwaitComparison(client, job, patience, largest)) {
+  if (!AwaitComparison(client, job, patience)) {
     static_cast<void>(client.Post("/jobs/cancel", {{"id", std::to_string(job)}}));
     client.invocation().Warn("cancelled job " + std::to_string(job) +
                              ", which compares replicas, because it did not advance");
@@ -109,7 +98,7 @@ CommandResult CompareInOneJob(JobClient& client, std::span<backup::ShardWork* co
 
 void ReuseVerdicts(Invocation& invocation, const backup::Listings& listings,
                    const std::vector<backup::ShardWork*>& shards) {
-  // After a failure, or with an older leader, all shards are compared.
+  // After a failure, all shards are compared.
   const JsonReply health = JobClient(invocation).Get("/shard-health?verdicts=true");
   if (!health) return;
   std::map<ShardId, backup::Verdict> verdicts;
@@ -131,10 +120,9 @@ void SkipComparisons(Invocation& invocation, const std::vector<backup::ShardWork
   if (std::ranges::none_of(shards, &backup::ShardWork::is_busy)) return;
   const JsonReply reply = JobClient(invocation).Get("/fit-shards");
   if (!reply) {
-    return invocation.Warn("-skip-compare has no effect, because the leader " +
-                           (reply.error().status == 404
-                                ? "is too old to say which replicas are fit"
-                                : "did not say which replicas are fit: " + reply.error().message));
+    return invocation.Warn(
+        "-skip-compare has no effect, because the leader did not say which replicas are fit: " +
+        reply.error().message);
   }
   std::set<ShardId> fit;
   for (const std::uint64_t id : http::JsonNumbers(*reply, "shards")) fit.emplace(id);

@@ -92,7 +92,6 @@ NewOwners::NewOwners(Invocation& invocation, const model::PublicState& state) {
   JobClient jobs(invocation);
   const auto tasks = ReadRunningTasks(jobs);
   if (!tasks) {
-    if (tasks.error().status == 404) return;
     invocation.Warn("cannot ask for jobs, so the backup may prefer a new owner's older values: " +
                     tasks.error().message);
     return;
@@ -103,8 +102,7 @@ NewOwners::NewOwners(Invocation& invocation, const model::PublicState& state) {
     const auto node =
         std::ranges::find(nodes, http::JsonText(task, "dest"), &model::Node::tcp_address);
     if ((step != "join" && step != "catch-up") || node == nodes.end()) continue;
-    // A leader of release 0.8.0 or older does not say which copies are behind.
-    const bool is_joining = !task.contains("joining") || http::JsonFlag(task, "joining");
+    const bool is_joining = http::JsonFlag(task, "joining");
     by_shard_[ShardId(http::JsonNumber(task, "shard"))].push_back(
         {node->id, node->tcp_address, is_joining});
   }

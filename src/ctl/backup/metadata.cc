@@ -62,8 +62,6 @@ std::optional<boost::json::object> ReadRecord(Invocation& invocation,
   if (!metadata.is_almanac) return boost::json::object();
   const Answer body = invocation.Get(metadata.address(), path);
   if (!body) {
-    // 409 means that the cluster's feature level is too low.
-    if (body.error().status == 404 || body.error().status == 409) return boost::json::object();
     invocation.Warn(harm + ": " + body.error().message);
     return std::nullopt;
   }

@@ -27,7 +27,7 @@ namespace almanac::ctl {
 [[nodiscard]] tl::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
     Invocation& invocation, const backup::Selection& selection);
 
-/// Returns the response to a GET of `path`, or an empty object if the server is too old for it. If
+/// Returns the response to a GET of `path`, or an empty object if the server is the reference's. If
 /// the request fails, it warns of `harm` and returns nothing.
 [[nodiscard]] std::optional<boost::json::object> ReadRecord(Invocation& invocation,
                                                             const CurrentMetadata& metadata,
@@ -35,7 +35,7 @@ namespace almanac::ctl {
                                                             const std::string& harm);
 
 /// Returns what the cluster has recorded about the files of each copy. Nothing is known if the
-/// server keeps no such record, or if the request fails, which prints a warning.
+/// server is the reference's, or if the request fails, which prints a warning.
 [[nodiscard]] datanode::Witness::Histories ReadFileHistories(Invocation& invocation,
                                                              const CurrentMetadata& metadata);
 

@@ -194,9 +194,8 @@ CommandResult PruneAndReport(Invocation& invocation, backup::Repository& reposit
                      << " had before a loss\n";
     kept.push_back(JsonObject().Text("backup", name).Ids("shards", shards).json());
   }
-  invocation.SetAnswer(answer->Texts("pruned", pruned->manifests)
-                           .Put("earlier-points", kept)
-                           .ToString());
+  invocation.SetAnswer(
+      answer->Texts("pruned", pruned->manifests).Put("earlier-points", kept).ToString());
   return {};
 }
 
@@ -226,11 +225,12 @@ CommandResult VerifyAndReport(Invocation& invocation, backup::Store& store) {
       invocation.out() << "  " << PrintableText(fault) << "\n";
     has_damage = has_damage || !backup.faults.empty();
     list.push_back(JsonObject()
-                      .Text("manifest", backup.manifest)
-                      .Number("archives", backup.shards)
-                      .Number("doubts", backup.doubts)
-                      .Flag("may-miss-loss", backup.may_miss_loss)
-                      .Texts("faults", backup.faults).json());
+                       .Text("manifest", backup.manifest)
+                       .Number("archives", backup.shards)
+                       .Number("doubts", backup.doubts)
+                       .Flag("may-miss-loss", backup.may_miss_loss)
+                       .Texts("faults", backup.faults)
+                       .json());
   }
   invocation.SetAnswer(JsonObject().Put("backups", list).ToString());
   if (!has_damage) return {};

@@ -328,8 +328,6 @@ class PointBackup {
     Compare(ShardsToCompare());
     std::vector<backup::ShardWork*> changed;
     for (backup::ShardWork& shard : shards_) {
-      if (shard.need == backup::Need::kComparison && shard.are_copies_equal)
-        backup::ReuseArchive(&shard);
       if (shard.need != backup::Need::kNothing) changed.push_back(&shard);
     }
     Result<std::uint64_t> bytes = Transfer(repository, changed);

@@ -154,7 +154,7 @@ class AccessRun {
     const Status printed = PrintGrantees(*body, kind_, !name.empty(), invocation_.out());
     if (!printed) return NewError(OperationError(printed.error().message).value());
     invocation_.SetAnswer(*body);
-    // The first release and the reference list only names, which would pass for users without
+    // The reference lists only names, which would pass for users without
     // rights.
     if (kind_ == "user" && body->find("\"permissions\"") == std::string::npos && AskAbsentRole()) {
       invocation_.Warn(invocation_.flags().bind +
@@ -214,7 +214,7 @@ class AccessRun {
                                                   : CommandResult();
   }
 
-  /// Fails if the server has no permissions and roles. The first release and the reference would
+  /// Fails if the server has no permissions and roles. The reference would
   /// respond to such a change with 200, and create an admin or do nothing.
   CommandResult CheckServerEnforces() {
     const auto body = AskAbsentRole();
@@ -229,9 +229,9 @@ class AccessRun {
     if (auto added = AddOperands(verb, operands, subject); !added) return added;
     const bool creates_user = kind_ == "user" && verb.word == "create";
     const bool sets_password = creates_user || verb.word == "passwd";
-    const bool is_released =
+    const bool is_in_reference =
         flags_.as_admin || verb.word == "passwd" || (kind_ == "user" && verb.word == "delete");
-    if (!is_released) {
+    if (!is_in_reference) {
       if (auto checked = CheckServerEnforces(); !checked) return checked;
     }
     if (creates_user) subject["admin"] = flags_.as_admin;

@@ -9,8 +9,8 @@
 
 #include <unistd.h>
 
-#include "base/limits.h"
 #include "base/check.h"
+#include "base/limits.h"
 #include "base/log.h"
 #include "base/os/account.h"
 #include "base/os/named_file.h"

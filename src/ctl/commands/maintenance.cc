@@ -164,8 +164,7 @@ class MaintenanceRun {
           refusal.status == 409) {
         return tl::unexpected(ExplainedError(refusal));
       }
-      return Failed(invocation_, refusal,
-                    refusal.status == 404 ? "this server is too old; upgrade every meta node" : "");
+      return Failed(invocation_, refusal);
     }
     boost::json::error_code error;
     boost::json::value value = boost::json::parse(*answer, error);

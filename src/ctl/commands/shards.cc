@@ -48,7 +48,10 @@ CommandResult CopyShard(Invocation& invocation, const CommandFlags& /*flags*/,
   }
   if (!copied) return copied;
   invocation.Report("Copied shard " + id + " from " + from + " to " + to,
-                    JsonObject().Number("shard", CheckedShardId(arguments[2])).Text("src", from).Text("dest", to));
+                    JsonObject()
+                        .Number("shard", CheckedShardId(arguments[2]))
+                        .Text("src", from)
+                        .Text("dest", to));
   return {};
 }
 

@@ -54,10 +54,10 @@ CommandResult ShowConfig(Invocation& invocation, const CommandFlags& /*flags*/,
   for (const Setting& setting : Settings(invocation)) {
     rows.push_back({setting.name, setting.value, setting.source});
     list.push_back(JsonObject()
-                                            .Text("name", setting.name)
-                                            .Text("value", setting.value)
-                                            .Text("from", setting.source)
-                                            .json());
+                       .Text("name", setting.name)
+                       .Text("value", setting.value)
+                       .Text("from", setting.source)
+                       .json());
   }
   invocation.SetAnswer(JsonObject().Put("settings", list).ToString());
   PrintSpaceTable(rows, invocation.out());

@@ -7,15 +7,14 @@
 #include <utility>
 #include <vector>
 
-#include "base/limits.h"
 #include "base/go/go_duration.h"
+#include "base/limits.h"
 #include "base/os/named_file.h"
 #include "base/text/nearest_word.h"
 #include "config/profiles.h"
 
 namespace almanac::ctl {
 namespace {
-
 
 Status CheckFlagValue(const FlagSpec<GlobalFlags>& flag, const std::string& text) {
   GlobalFlags scratch;

@@ -50,7 +50,7 @@ Setback SetbackOf(const Question& question, const Refusal& refusal) {
   }
   if (refusal.kind == http::ErrorKind::kStarting) return Setback::kNoLeader;
   if (refusal.kind == http::ErrorKind::kNotDone || (is_safe && status >= 500)) {
-    // Released servers tell a missing leader from other causes only by their fixed texts.
+    // Servers tell a missing leader from other causes only by their fixed texts.
     const bool lacks_leader = refusal.is_leaderless || refusal.message.starts_with(kHandoverText) ||
                               http::ErrorKindOf({}, refusal.message) == http::ErrorKind::kNotDone;
     const bool is_outage = status > 500 && question.outage_patience > Duration::zero();

@@ -288,7 +288,7 @@ PlanResult PlanTruncateShards(Invocation& invocation, const CommandFlags& flags,
   if (!visited) return tl::unexpected(visited.error());
   facts->plan.would.push_back("end " + Count(groups.size(), "shard group") + " at " +
                               FormatGoTime(when) + "; a group that starts later ends at its start");
-  // Servers of version 0.4.0 and earlier have no preview, and never refuse the command.
+  // The reference has no preview, and never refuses the command.
   const auto preview = AskPreview(
       invocation, {{"command", "truncate-shards"}, {"delay", FormatGoDuration(flags.delay)}});
   if (preview && !preview->warning.empty())

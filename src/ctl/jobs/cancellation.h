@@ -14,7 +14,7 @@
 namespace almanac::ctl {
 
 /// Prints a line for each outcome of the job's tasks, with its shards. The tasks need not have
-/// ended. An older server does not send the owners, so nothing is printed for it.
+/// ended.
 void PrintOutcomes(const boost::json::object& job, std::ostream& out);
 
 /// Reads the job with all its tasks, prints their outcomes, and returns it.

@@ -31,9 +31,7 @@ JsonReply ReplyOf(const Invocation& invocation, const Answer& answer) {
         refusal.status == 409 || (refusal.status == 404 && !refusal.is_unexplained)) {
       return NewError(ExplainedError(refusal));
     }
-    std::string next;
-    if (refusal.status == 404) next = "this server has no shard jobs; upgrade every meta node";
-    return NewError(Failed(invocation, refusal, std::move(next)).value());
+    return NewError(Failed(invocation, refusal).value());
   }
   boost::json::error_code error;
   boost::json::value value = boost::json::parse(*answer, error);

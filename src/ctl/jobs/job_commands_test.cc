@@ -70,7 +70,8 @@ TEST_F(CtlJobs, WaitSucceedsOnlyIfTheJobIsDoneAndThePlanWasWhole) {
 
 TEST_F(CtlJobs, WaitShowsProgressAndSaysWhyItRanOut) {
   const std::string why = "shard 3: " + std::string(50, 'x') + " is down";
-  SetJob(R"("state":"running","shards-done":2,"bytes-done":9,"seconds-left":200,"waiting":")" +
+  SetJob(R"("state":"running","percent":6,"shards-done":2,"bytes-done":9,)"
+         R"("seconds-left":200,"waiting":")" +
          why + "\"");
   const Ran ran = Ctl({"rebalance", "-y", "-wait", "1ms"});
   EXPECT_EQ(ran.status, 1);

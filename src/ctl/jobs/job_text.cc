@@ -127,13 +127,6 @@ std::string DetailText(const boost::json::object& task) {
   return text;
 }
 
-/// An older server sends no percentage.
-std::uint64_t JobPercent(const boost::json::object& job) {
-  return job.contains("percent")
-             ? JsonNumber(job, "percent")
-             : PercentOf(JsonNumber(job, "shards-done"), JsonNumber(job, "shards"));
-}
-
 std::string UnderWayText(const boost::json::object& job) {
   const std::uint64_t count = JsonNumber(job, "shards-running");
   return count == 0 ? "" : ", " + std::to_string(count) + " under way";
@@ -169,8 +162,8 @@ std::string ShardsCell(const boost::json::object& job) {
   if (JsonNumber(job, "shards-running") == 0) {
     return NumberText(job, "shards-done") + "/" + NumberText(job, "shards");
   }
-  return std::to_string(JobPercent(job)) + "% of steps; " + NumberText(job, "shards-done") + "/" +
-         NumberText(job, "shards") + UnderWayText(job);
+  return std::to_string(JsonNumber(job, "percent")) + "% of steps; " +
+         NumberText(job, "shards-done") + "/" + NumberText(job, "shards") + UnderWayText(job);
 }
 
 /// Only finished shards count as done bytes, so a job that has none yet shows only its size.
@@ -201,11 +194,11 @@ void PrintJobPlan(const boost::json::object& plan, std::ostream& out) {
 
 std::string ProgressText(const boost::json::object& job) {
   const bool has_ended = !JsonText(job, "finished").empty();
-  std::string text = "Job " + NumberText(job, "id") + ": " +
-                     (has_ended ? "" : std::to_string(JobPercent(job)) + "% of its steps; ") +
-                     NumberText(job, "shards-done") + " of " +
-                     FormatCount(JsonNumber(job, "shards"), "shard") + (has_ended ? "" : " done") +
-                     UnderWayText(job) + ", " + JobBytesText(job, has_ended);
+  std::string text =
+      "Job " + NumberText(job, "id") + ": " +
+      (has_ended ? "" : std::to_string(JsonNumber(job, "percent")) + "% of its steps; ") +
+      NumberText(job, "shards-done") + " of " + FormatCount(JsonNumber(job, "shards"), "shard") +
+      (has_ended ? "" : " done") + UnderWayText(job) + ", " + JobBytesText(job, has_ended);
   for (const char* outcome : {"failed", "cancelled"}) {
     const std::uint64_t count = JsonNumber(job, std::string("shards-") + outcome);
     if (count > 0) text += ", " + std::to_string(count) + " " + outcome;
@@ -214,7 +207,7 @@ std::string ProgressText(const boost::json::object& job) {
 }
 
 Progress ProgressOfJob(const boost::json::object& job) {
-  const std::uint64_t percent = JobPercent(job);
+  const std::uint64_t percent = JsonNumber(job, "percent");
   const std::uint64_t failed = JsonNumber(job, "shards-failed");
   const std::string rate = JobRateText(job);
   // A narrow terminal cuts the end of the brief text, so the time comes before the rate.

@@ -159,16 +159,16 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
                        std::to_string(total.doubts + unarchived) + (uncounted.empty() ? "" : "+"),
                        selection.empty() ? "-" : selection});
       json.push_back(JsonObject()
-                  .Text("backup", name)
-                  .Text("database", database)
-                  .Number("shards", total.shards)
-                  .Number("bytes", total.bytes)
-                  .Number("doubts", total.doubts + unarchived)
-                  .Text("selection", selection)
-                  .Ids("uncompared", total.uncompared)
-                  .Flag("may-miss-loss", manifest->may_miss_loss)
-                  .Texts("caveats", uncounted)
-                  .json());
+                         .Text("backup", name)
+                         .Text("database", database)
+                         .Number("shards", total.shards)
+                         .Number("bytes", total.bytes)
+                         .Number("doubts", total.doubts + unarchived)
+                         .Text("selection", selection)
+                         .Ids("uncompared", total.uncompared)
+                         .Flag("may-miss-loss", manifest->may_miss_loss)
+                         .Texts("caveats", uncounted)
+                         .json());
     }
   }
   if (json.empty()) return OperationError(choices.store->location() + " has no readable manifest");

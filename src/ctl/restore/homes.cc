@@ -163,14 +163,10 @@ CommandResult RestorePlacementPlanner::ChooseRules(const backup::RestoreSelectio
   constexpr auto kUnset = model::PlacementRule::kUnset;
   if (selection.rules.empty()) return {};
   const bool is_cluster = selection.options.is_cluster;
-  // A cluster below feature level 7 can store no rule.
-  CommandResult can_store =
-      PostPlacementRule("", model::PlacementRule::kTogether, {}, /*is_dry_run=*/true);
-  if (!can_store && is_cluster) return can_store;
   for (const model::SetPlacementRule& saved : selection.rules) {
     const std::string& name = saved.database;
     const model::PlacementRule earlier = PlannedRule(target.rules, name);
-    if (is_cluster || (can_store && earlier == kUnset && target.rules.fallback == kUnset)) {
+    if (is_cluster || (earlier == kUnset && target.rules.fallback == kUnset)) {
       changes_[name] = {earlier, saved.rule};
       review->would.push_back((name.empty() ? "set the cluster's placement rule"
                                             : "set the placement rule of database " + name) +
@@ -182,10 +178,9 @@ CommandResult RestorePlacementPlanner::ChooseRules(const backup::RestoreSelectio
     if (target.rules.IsTogether(name) || !WouldSpreadingSplit(*database, target.nodes.size()))
       continue;
     review->warnings.push_back(
-        "the backup kept database " + name + " together, but " +
-        (can_store ? "this cluster has the rule spread for it"
-                   : "that rule cannot be stored (" + can_store.error().message + ")") +
-        ", so it is split, and some queries return nothing at random; to gather it afterwards, run "
+        "the backup kept database " + name +
+        " together, but this cluster has the rule spread for it, "
+        "so it is split, and some queries return nothing at random; to gather it afterwards, run "
         "`placement together -db NAME`, then `rebalance`");
   }
   return {};

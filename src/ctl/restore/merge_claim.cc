@@ -40,8 +40,6 @@ void MergeClaim::Take() {
   Question first = Request(kMergeClaimLifetime);
   first.is_poll = false;
   const Answer answer = invocation_.Ask(first);
-  // Servers of version 0.4.0 and earlier have no claims.
-  if (!answer && answer.error().status == 404) return;
   if (!answer) {
     invocation_.Warn("other commands may disturb the merge: " + answer.error().message);
   }

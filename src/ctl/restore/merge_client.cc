@@ -26,12 +26,7 @@ MergeClient::MergeClient(Invocation& invocation) : invocation_(invocation) {}
 
 MergeClient::Reply<std::string> MergeClient::Ask(const Question& question) {
   Answer answer = invocation_.Ask(Repeatable(question, kMergeLeaderTimeout));
-  if (!answer) {
-    return Failed(invocation_, answer.error(),
-                  answer.error().status == 404
-                      ? "this server cannot merge a backup; upgrade every meta node"
-                      : "");
-  }
+  if (!answer) return Failed(invocation_, answer.error());
   return std::move(*answer);
 }
 

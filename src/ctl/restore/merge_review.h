@@ -48,7 +48,7 @@ struct MergeTarget {
 
 struct RejectionReport {
   std::vector<std::string> phrases;  ///< Such as "20 values of field ...: the field is float ...".
-  boost::json::array json;  ///< The same for -o json.
+  boost::json::array json;           ///< The same for -o json.
 };
 [[nodiscard]] RejectionReport DescribeRejections(const std::string& database,
                                                  const backup::Rejections& rejections);

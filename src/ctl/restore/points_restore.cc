@@ -205,16 +205,7 @@ class PointsRestoreRun {
     if (begun) begun = meta_.Begin(std::move(command));
     homes_.Release(begun.has_value());
     if (!begun && begun.error().status / 100 == 4) return NothingRestored(begun.error());
-    if (begun && review_.ids_above != ShardId()) WarnIfIdsStayLow();
     return begun;
-  }
-
-  void WarnIfIdsStayLow() {
-    const auto live = meta_.ReadMetadata();
-    if (!live || live->max_shard_id >= review_.ids_above) return;
-    invocation_.Warn(
-        "a meta server is older than 0.6.0, so shard ids of the backup's cluster are used again; "
-        "keep its data nodes off, or their queued writes can land in other databases");
   }
 
   /// Every shard with an archive, with all of its owners.

@@ -72,10 +72,7 @@ RestoreClient::Reply<std::vector<ShownRestore>> RestoreClient::List() {
   Question question;
   question.path = "/restores";
   const Answer answer = Ask(question);
-  if (!answer && answer.error().status == 404) {
-    return Failed(invocation_, answer.error(),
-                  "this server cannot restore points; upgrade every meta node");
-  }
+  if (!answer && answer.error().status == 404) return Failed(invocation_, answer.error());
   if (!answer) return Refused(answer.error());
   std::vector<ShownRestore> restores;
   for (const boost::json::object& each :

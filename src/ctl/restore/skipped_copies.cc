@@ -15,7 +15,7 @@ namespace almanac::ctl {
 
 SkippedReport DescribeSkipped(const backup::SavedBackup& saved,
                               std::vector<backup::SkippedCopy> skipped) {
-  if (skipped.empty()) return {{}, "[]", {}};
+  if (skipped.empty()) return {};
   std::ranges::sort(skipped, {}, [](const backup::SkippedCopy& copy) {
     return std::pair(copy.archive->shard, copy.node);
   });
@@ -30,14 +30,14 @@ SkippedReport DescribeSkipped(const backup::SavedBackup& saved,
                              backup::NameShardIds({archive->shard}) + " of " + archive->database +
                              "." + archive->policy + " (" + start + " to " + end + "): " + reason);
     report.json.push_back(JsonObject()
-                          .Number("shard", archive->shard.value())
-                          .Text("database", archive->database)
-                          .Text("policy", archive->policy)
-                          .Text("start", start)
-                          .Text("end", end)
-                          .TextIfAny("node", node)
-                          .Text("reason", reason)
-                          .json());
+                              .Number("shard", archive->shard.value())
+                              .Text("database", archive->database)
+                              .Text("policy", archive->policy)
+                              .Text("start", start)
+                              .Text("end", end)
+                              .TextIfAny("node", node)
+                              .Text("reason", reason)
+                              .json());
     if (shards.empty() || shards.back() != archive->shard) shards.push_back(archive->shard);
   }
   CommandError error{

@@ -23,7 +23,7 @@ inline constexpr std::string_view kSkipErrorsAdvice =
 
 struct SkippedReport {
   std::vector<std::string> phrases;  ///< Such as "shard 3 of db.rp (... to ...): <reason>".
-  boost::json::array json;  ///< The same for -o json.
+  boost::json::array json;           ///< The same for -o json.
   CommandResult verdict;             ///< Fails with exit status 3 unless nothing was skipped.
 };
 

@@ -18,7 +18,7 @@ namespace almanac::ctl {
 /// Adapts a command that the server advises for printing, for example by adding connection flags.
 using CommandAdapter = std::function<std::string(const std::string&)>;
 
-/// Returns the next step. It contains no commands, unless the server is too old to separate them.
+/// Returns the next step. It contains no commands.
 [[nodiscard]] std::string AdviceOf(const boost::json::object& reason);
 
 /// Prints the suggested commands: first the safe ones, then the dangerous ones with the loss that

@@ -45,6 +45,7 @@ class CtlStatus : public ::testing::Test {
                             {"text", text},
                             {"do", "start the node"},
                             {"commands", boost::json::array(1, boost::json::value(command))}});
+    if (text != "not grouped") status_["causes"] = status_["reasons"];
     Serve();
   }
   Ran Ask(std::vector<std::string> words = {}) {

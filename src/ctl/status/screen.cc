@@ -105,8 +105,8 @@ std::string CountIfAny(const boost::json::object& object, std::string_view key,
   return count == 0 ? "" : ", " + std::to_string(count) + " " + std::string(words);
 }
 
-/// The shards at rest lead, because only their share should reach 100%. A server of release 0.2.0
-/// reports no backlog.
+/// The shards at rest lead, because only their share should reach 100%. Without a leader's round,
+/// there is no backlog.
 std::string VerifiedShareText(const boost::json::object& shards,
                               const boost::json::object* backlog) {
   const std::uint64_t replicated = JsonNumber(shards, "replicated");
@@ -196,9 +196,7 @@ class StatusScreen {
   void Print() {
     const StatusItems servers = JsonObjects(status_, "servers");
     const StatusItems nodes = JsonObjects(status_, "data_nodes");
-    // A server of release 0.2.0 does not group its reasons.
-    const StatusItems causes =
-        JsonObjects(status_, status_.contains("causes") ? "causes" : "reasons");
+    const StatusItems causes = JsonObjects(status_, "causes");
     if (causes.empty()) {
       out_ << VerdictLine(JsonText(status_, "verdict"), "servers: " + StatesText(servers) +
                                                             "; data nodes: " + StatesText(nodes) +

@@ -47,8 +47,7 @@ TableRow WorkloadRow(const boost::json::object& node) {
           age > kFreshWorkloadSeconds ? std::to_string(age) + " s old" : ""};
 }
 
-/// `stored` is the sum over the nodes, in which a point counts once for each replica. A server of
-/// release 0.3.0 reports only that.
+/// `stored` is the sum over the nodes, in which a point counts once for each replica.
 std::string PointRateText(const boost::json::object& status, std::optional<double> stored) {
   const boost::json::value* written = status.if_contains("points-per-second");
   if (written == nullptr || !written->is_number()) {

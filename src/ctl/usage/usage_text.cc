@@ -117,12 +117,12 @@ boost::json::array MeasurementUsageJson(const std::vector<backup::MeasurementUsa
       tags.push_back(JsonObject().Text("key", tag.key).Number("values", tag.values).json());
     }
     list.push_back(JsonObject()
-                .Text("name", usage.name)
-                .Number("bytes", usage.bytes)
-                .Number("index-bytes", usage.index_bytes)
-                .Number("series", usage.series)
-                .Put("tags", tags)
-                .json());
+                       .Text("name", usage.name)
+                       .Number("bytes", usage.bytes)
+                       .Number("index-bytes", usage.index_bytes)
+                       .Number("series", usage.series)
+                       .Put("tags", tags)
+                       .json());
   }
   return list;
 }

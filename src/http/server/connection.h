@@ -55,8 +55,6 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   /// Nobody will answer any more.
   void Abandon();
   void SetDisconnect(std::uint64_t serial, std::function<void()> gone);
-  /// See Exchange::MarkConnection(). Any thread.
-  bool Mark(bool is_marked) { return is_marked_.exchange(is_marked); }
 
  private:
   enum class State {
@@ -120,7 +118,6 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   std::uint64_t serial_ = 0;     ///< Of the current exchange.
   bool awaits_answer_ =
       false;  ///< It hasn't answered yet; true also after the connection has closed.
-  std::atomic<bool> is_marked_{false};
   Instant deadline_;
   std::function<void()> on_disconnect_;
 

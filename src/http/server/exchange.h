@@ -61,10 +61,6 @@ class Exchange {
   /// will read it. At most one callback; a later one replaces the earlier one.
   virtual void OnDisconnect(std::function<void()> gone) = 0;
 
-  /// Sets one bit that lasts as long as the connection, and returns its previous value. With it, a
-  /// handler can recognize the next request of the same client. This default keeps no such bit.
-  virtual bool MarkConnection(bool /*is_marked*/) { return false; }
-
   /// Where the handler was called and `gone` will be; outlives the exchange.
   [[nodiscard]] virtual Loop& loop() = 0;
 };

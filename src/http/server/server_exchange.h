@@ -29,7 +29,6 @@ class ServerExchange final : public Exchange {
   void Respond(Response response) override;
   void RespondStreamed(Response response, BodySource rest) override;
   void OnDisconnect(std::function<void()> gone) override;
-  bool MarkConnection(bool is_marked) override { return connection_->Mark(is_marked); }
   [[nodiscard]] Loop& loop() override;
 
  private:

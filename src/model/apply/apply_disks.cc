@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/planted.h"
 #include "model/apply/apply_to.h"
 #include "model/apply/evidence_rules.h"
 #include "model/apply/job_rules.h"
@@ -182,8 +183,9 @@ Outcome ApplyTo(Draft& draft, const RecordDisk& command, const EntryContext& ent
   if (command.epoch == 0 || command.kind < DiskKind::kSame || command.kind > DiskKind::kForeign) {
     return Rejected("the record of the disk is malformed");
   }
-  const bool revokes =
-      command.kind != DiskKind::kSame && draft.internal.feature_level >= FeatureLevel::kEvidence;
+  const bool revokes = command.kind != DiskKind::kSame &&
+                       draft.internal.feature_level >= FeatureLevel::kEvidence &&
+                       !PLANTED(EvidenceOutlastsItsDisk);
   // If the command is rejected below, this change of the draft is discarded too.
   if (command.kind > DiskKind::kLostLog && !revokes) AbandonMovesTo(draft, command.node, entry);
   Disks disks = DisksOf(draft.internal);

@@ -15,7 +15,7 @@
 //   B has a queue for shard 7             returned; B owes shard 7
 //   B has delivered those bytes           returned; no debt
 //
-// supervisor/census/catch_up_watch.h compares the observations with this record.
+// supervisor/losses/catch_up_watch.h compares the observations with this record.
 //
 // Layer: model. Plain values.
 #pragma once

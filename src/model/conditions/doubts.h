@@ -25,7 +25,7 @@
 //   30     the same process of A lists the shard    held           kLostPoints (30)
 //   40     a repair that began after 30 has ended   held           none
 //
-// supervisor/census/copy_review.h compares the observations with this record, and
+// supervisor/losses/copy_review.h compares the observations with this record, and
 // supervisor/fitness says what each cause bars.
 //
 // Layer: model. Pure.

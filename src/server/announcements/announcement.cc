@@ -85,14 +85,15 @@ std::vector<Announcement> ReadGossip(const json::object& gossip) {
 }
 
 json::object AnnouncementJson(const Announcement& announcement) {
-  json::object out{{"tcpAddr", announcement.tcp_address},
-                   {"httpAddr", announcement.http_address},
-                   {"httpScheme", announcement.http_scheme},
-                   {"time", announcement.time ? FormatGoTime(*announcement.time) : std::string(kGoZeroTime)},
-                   {"nodeType", announcement.node_type},
-                   {"status", announcement.status},
-                   {"context", nullptr},
-                   {"version", announcement.version}};
+  json::object out{
+      {"tcpAddr", announcement.tcp_address},
+      {"httpAddr", announcement.http_address},
+      {"httpScheme", announcement.http_scheme},
+      {"time", announcement.time ? FormatGoTime(*announcement.time) : std::string(kGoZeroTime)},
+      {"nodeType", announcement.node_type},
+      {"status", announcement.status},
+      {"context", nullptr},
+      {"version", announcement.version}};
   if (announcement.certificate_expiry) {
     out["certificateExpiry"] = FormatGoTime(*announcement.certificate_expiry);
   }

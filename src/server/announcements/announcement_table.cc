@@ -34,10 +34,6 @@ void AnnouncementTable::Merge(std::vector<Announcement> heard) {
     // Compared before anything is subtracted: the time may be any number.
     if (time < wall - expiration_.count()) continue;
     const Instant at = now - Duration(wall - time);
-    // Earlier releases drop the role when they pass an announcement on.
-    if (const auto known = by_address_.find(announcement.tcp_address); known != by_address_.end()) {
-      announcement.is_tie_breaker = known->second.announcement.is_tie_breaker;
-    }
     static_cast<void>(PutLocked(std::move(announcement), at, now));
   }
 }

@@ -57,19 +57,6 @@ TEST_F(AnnouncementTableTest, HearsayNeverReplacesWhatIsNewer) {
   EXPECT_EQ(VersionOf("d:1"), "") << "the age that it came with counts";
 }
 
-TEST_F(AnnouncementTableTest, OnlyAServerItselfChangesItsRole) {
-  for (const bool is_tie_breaker : {true, false}) {
-    Announcement said = Of("m:1", "own");
-    said.is_tie_breaker = is_tie_breaker;
-    ASSERT_TRUE(table_.Hear(said));
-    said = Of("m:1", "passed on", clock_.WallNow());
-    said.is_tie_breaker = !is_tie_breaker;
-    table_.Merge({said});
-    EXPECT_EQ(VersionOf("m:1"), "passed on");
-    EXPECT_EQ(table_.All().at(0).is_tie_breaker, is_tie_breaker);
-  }
-}
-
 TEST_F(AnnouncementTableTest, HearsayFromTheFutureIsNowAndWithoutATimeNothing) {
   table_.Merge({Of("d:1", "future", WallTime{std::numeric_limits<std::int64_t>::max()}),
                 Of("d:2", "timeless"), Of("d:3", "past", WallTime{0}),

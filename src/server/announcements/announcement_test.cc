@@ -27,7 +27,7 @@ TEST(AnnounceRequest, IsWrittenAsTheProtocolHasIt) {
   EXPECT_EQ(FormatAnnounceRequest(request),
             R"({"tcpAddr":"m:8089","httpAddr":"d:8086","httpScheme":"http",)"
             R"("time":"0001-01-01T00:00:00Z","nodeType":"data","status":"joined",)"
-            R"("context":null,"version":"1 \u003c2\u003e"})");
+            R"("context":null,"version":"1 <2>"})");
   request.heard.push_back(Sample("d:8088"));
   const auto again = ParseAnnounceRequest(FormatAnnounceRequest(request));
   ASSERT_TRUE(again) << again.error().message;

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/api/api.h"
 
+#include <algorithm>
+#include <array>
 #include <utility>
 
 #include "http/dry_run.h"
@@ -9,6 +11,7 @@
 #include "model/cluster.h"
 #include "server/api/metadata/routes_restores.h"
 #include "server/api/routes.h"
+#include "server/api/shards/job_parameters.h"
 #include "server/health/server_watch.h"
 
 namespace almanac::server {
@@ -29,6 +32,41 @@ const Route* Find(std::string_view method, std::string_view path) {
     if (route.method == method && route.path == path) return &route;
   }
   return nullptr;
+}
+
+/// Below the floor, a server serves data nodes, membership, and what an operator needs to find and
+/// remove a member that blocks the raise.
+bool IsServedBelowFloor(const Route& route) {
+  constexpr auto kPaths = std::to_array<std::string_view>({"/",
+                                                           "/add-data",
+                                                           "/announce",
+                                                           "/backup-extras",
+                                                           "/candidacy",
+                                                           "/confirm-removal",
+                                                           "/data-nodes",
+                                                           "/data-ready",
+                                                           "/debug/state",
+                                                           "/enlist",
+                                                           "/execute",
+                                                           "/expect-data",
+                                                           "/health",
+                                                           "/join",
+                                                           "/lease",
+                                                           "/leave",
+                                                           "/live",
+                                                           "/meta-nodes",
+                                                           "/metrics",
+                                                           "/peers",
+                                                           "/ping",
+                                                           "/readdress",
+                                                           "/ready",
+                                                           "/remove",
+                                                           "/remove-meta",
+                                                           "/show-cluster",
+                                                           "/show-shards",
+                                                           "/status",
+                                                           "/transfer-leader"});
+  return std::ranges::count(kPaths, route.path) > 0;
 }
 
 Status CheckParameters(Call& call, Parameters parameters) {
@@ -240,6 +278,9 @@ void Api::Serve(const CallPtr& call, const Route& route, Result<Principal> princ
   if (const Status checked = CheckParameters(*call, route.parameters); !checked) {
     call->Fail(checked.error());
     return;
+  }
+  if (const Status open = context_.store.CheckFloor(); !open && !IsServedBelowFloor(route)) {
+    return routes::FailJobRequest(call, open.error());
   }
   route.handle(call);
 }

@@ -34,7 +34,7 @@
 #include "store/store.h"
 #include "supervisor/census/inventory.h"
 #include "supervisor/gateways/verdict_desk.h"
-#include "supervisor/jobs/orders/shard_moves.h"
+#include "supervisor/orders/shard_moves.h"
 
 namespace almanac::supervisor {
 class JobStarter;

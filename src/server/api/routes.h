@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "server/api/call.h"
-#include "supervisor/jobs/orders/shard_moves.h"
+#include "supervisor/orders/shard_moves.h"
 
 namespace almanac::server::routes {
 

@@ -10,11 +10,8 @@
 
 namespace almanac::server {
 
-/// The first release of libalmanac sends the same User-Agent as a data node. It is told apart by
-/// the header Almanac-Group on its commands, which a data node never sends.
 [[nodiscard]] inline bool IsDataNode(const http::Request& request) {
-  return request.headers.Get("User-Agent").value_or("") == "InfluxDB Meta Client" &&
-         !request.headers.Get("Almanac-Group");
+  return request.headers.Get("User-Agent").value_or("") == "InfluxDB Meta Client";
 }
 
 /// Changes nothing for other callers.

@@ -8,7 +8,7 @@
 #include "model/lookups.h"
 #include "server/health/losses.h"
 #include "supervisor/fitness/standing.h"
-#include "supervisor/jobs/orders/holdings.h"
+#include "supervisor/orders/holdings.h"
 #include "testing/kits/catching_up.h"
 
 namespace almanac::server {

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "model/lookups.h"
-#include "supervisor/census/copy_review.h"
 #include "supervisor/fitness/readiness.h"
+#include "supervisor/losses/copy_review.h"
 
 namespace almanac::server {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "base/text/lists.h"
 #include "model/lookups.h"
-#include "supervisor/census/census_report.h"
+#include "supervisor/fitness/judge.h"
 
 namespace almanac::server {
 namespace {
@@ -19,6 +19,9 @@ constexpr std::size_t kDrainsNamed = 5;
 
 /// The addresses of just enough draining nodes to give each shard its replicas.
 std::vector<std::string> DrainsInTheWay(const supervisor::CensusReport& report) {
+  using supervisor::fitness::Condition;
+  constexpr auto kDestination = supervisor::fitness::Purpose::kDestination;
+  const supervisor::fitness::Judge judge(report);
   std::set<std::string> needed;
   for (const supervisor::ShardFault& fault : report.shards->faults) {
     const model::ShardView shard = model::FindShard(*report.cluster, fault.shard);
@@ -26,11 +29,12 @@ std::vector<std::string> DrainsInTheWay(const supervisor::CensusReport& report) 
     std::size_t usable = 0;
     std::vector<std::string> draining;
     for (const supervisor::DataNodeReport& node : report.nodes) {
-      if (node.state == supervisor::DataNodeState::kDown) continue;
-      if (!node.is_draining || shard.owners->Contains(node.node.id) ||
-          needed.contains(node.node.tcp_address)) {
+      const supervisor::fitness::Conditions is = judge.OfNode(node.node.id);
+      if (shard.owners->Contains(node.node.id)) {
+        if (!is.Has(Condition::kDown)) ++usable;
+      } else if (IsFit(is, kDestination) || needed.contains(node.node.tcp_address)) {
         ++usable;
-      } else {
+      } else if (IsBarredOnlyBy(is, kDestination, Condition::kDraining)) {
         draining.push_back(node.node.tcp_address);
       }
     }

@@ -103,11 +103,7 @@ HealthReason NoCluster(const HealthFacts& facts) {
     return {Verdict::kDegraded, "no-cluster",
             "this server belongs to no cluster, and an existing one is expected to admit it" + why,
             "wait; if it stays so, influxd-ctl -bind <a member> add-meta " + self +
-                " reports why. Its addresses, secrets and TLS settings must match the cluster's. A "
-                "leader of release 0.1.0 does not re-admit: upgrade the other members on their "
-                "existing directories, or run influxd-ctl -bind <a member> remove-meta -force "
-                "-tcpAddr " +
-                facts.self_raft + " " + self + " and then add-meta"};
+                " reports why. Its addresses, secrets and TLS settings must match the cluster's"};
   }
   return {Verdict::kDegraded, "no-cluster", "this server belongs to no cluster" + why,
           "to add it to a cluster: influxd-ctl -bind <a member> add-meta " + self +

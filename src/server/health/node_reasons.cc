@@ -20,10 +20,10 @@
 #include "server/health/capacity_reason.h"
 #include "server/health/catch_up_reason.h"
 #include "server/health/losses.h"
-#include "supervisor/census/catch_up_watch.h"
-#include "supervisor/census/copy_review.h"
 #include "supervisor/census/shard_notes.h"
 #include "supervisor/fitness/readiness.h"
+#include "supervisor/losses/catch_up_watch.h"
+#include "supervisor/losses/copy_review.h"
 
 namespace almanac::server {
 namespace {

@@ -19,9 +19,9 @@
 #include "server/health/drain_advice.h"
 #include "server/health/losses.h"
 #include "server/health/stray_reason.h"
-#include "supervisor/census/copy_review.h"
 #include "supervisor/census/shard_notes.h"
 #include "supervisor/fitness/standing.h"
+#include "supervisor/losses/copy_review.h"
 
 namespace almanac::server {
 namespace {

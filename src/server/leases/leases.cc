@@ -106,6 +106,7 @@ void Leases::Acquire(std::string name, NodeId owner, Done done) {
   if (name != model::kContinuousQuerier) {
     return AcquirePlainly(std::move(name), owner, std::move(done));
   }
+  if (const Status open = store_.CheckFloor(); !open) return done(tl::unexpected(open.error()));
   AcquireQuerier(owner, std::move(done));
 }
 
@@ -118,12 +119,8 @@ std::optional<QuerierSituation> Leases::Observe(const store::View& view, Querier
   const model::Cluster& cluster = *view.cluster;
   const model::Lease* lease =
       model::FindLease(*cluster.private_state().leases, model::kContinuousQuerier);
-  if (lease == nullptr && cluster.feature_level() >= model::GrantQueries::kLevel)
-    lease = &ungranted_;
-  if (querier == nullptr || lease == nullptr ||
-      cluster.feature_level() < model::PassLease::kLevel || !HasContinuousQueries(cluster)) {
-    return std::nullopt;
-  }
+  if (lease == nullptr) lease = &ungranted_;
+  if (querier == nullptr || !HasContinuousQueries(cluster)) return std::nullopt;
   const WallTime wall_now = clock_.WallNow();
   auto report = report_();
   const std::vector<model::MaintenanceMark>& marks = model::MaintenanceOf(cluster).marks;
@@ -139,7 +136,6 @@ std::optional<QuerierSituation> Leases::Observe(const store::View& view, Querier
     std::erase_if(querier->waiting_since,
                   [&](const auto& each) { return !querier->facts.Of(each.first).is_leaving(); });
   }
-  querier->facts.keeps_records = cluster.feature_level() >= model::GrantQueries::kLevel;
   return QuerierSituation{*lease, store_.ClusterTimeNow(), querier->facts, clock_.Now(), wall_now};
 }
 
@@ -193,16 +189,8 @@ void Leases::AcquireQuerier(NodeId owner, Done done) {
   }
   const model::PassLease pass{at->lease.owner, step.to, duration_.count(),
                               step.idle_since.unix_nanos};
-  if (view->cluster->feature_level() < model::GrantQueries::kLevel) {
-    return Order(pass, std::move(name), owner, std::move(done));
-  }
-  model::GrantQueries grant{pass, step.records, step.recomputes_since.unix_nanos,
-                            step.excuses_expiry};
-  if (view->cluster->feature_level() < model::FeatureLevel::kTurns) {
-    grant.excuses_expiry = false;
-    for (model::QueryRunner& record : grant.runners)
-      record.granted_at = record.period = record.ahead_since = 0;
-  }
+  const model::GrantQueries grant{pass, step.records, step.recomputes_since.unix_nanos,
+                                  step.excuses_expiry};
   Order(grant, std::move(name), owner, std::move(done));
 }
 

@@ -16,7 +16,8 @@ using std::chrono::seconds;
 class LeasesTest : public ::testing::Test {
  protected:
   LeasesTest() {
-    const auto start = model::BootstrapCluster(model::GroupId{1}, "h:8091", "h:8089");
+    const auto start =
+        model::BootstrapCluster(model::GroupId{1}, "h:8091", "h:8089", model::kSupportedLevel);
     std::string bytes;
     EXPECT_TRUE(store_.Capture(start)->WriteTo([&](std::string_view chunk) -> Status {
       bytes += chunk;

@@ -61,7 +61,6 @@ struct QuerierFacts {
   /// The distinct sets of owners among the recent shards that continuous queries read.
   std::set<std::set<NodeId>> owners{};
   std::vector<model::QueryReach> queries{};
-  bool keeps_records = true;  ///< The feature level has model::QueryRunner.
 
   /// A node that is not in `nodes` is reported as kUnfit.
   [[nodiscard]] QuerierNode Of(NodeId node) const;

@@ -77,7 +77,7 @@ std::optional<model::QueryRunner> QuerierRoster::NoteGrant(const QuerierSituatio
   its.may_be_running = true;
   its.granted_at = at.now;
   its.granted_wall = at.wall_now;
-  return is_covered || !at.facts.keeps_records ? std::nullopt : std::optional(next);
+  return is_covered ? std::nullopt : std::optional(next);
 }
 
 const model::QueryRunner* QuerierRoster::RecordOf(const QuerierSituation& at, NodeId node) const {
@@ -110,13 +110,8 @@ std::int64_t QuerierRoster::AheadSince(const QuerierSituation& at, NodeId node) 
 
 std::optional<WallTime> QuerierRoster::RememberedRun(const QuerierSituation& at,
                                                      NodeId node) const {
-  if (RecordOf(at, node) != nullptr) return WallTime{LastRunOf(at, node)};
-  const Requests its = Of(node);
-  if (at.facts.keeps_records || !its.granted_at ||
-      at.facts.Of(node).presence.RestartSince(*its.granted_at) == supervisor::Certainty::kProved) {
-    return std::nullopt;
-  }
-  return its.granted_wall;
+  if (RecordOf(at, node) == nullptr) return std::nullopt;
+  return WallTime{LastRunOf(at, node)};
 }
 
 std::optional<Instant> QuerierRoster::LastRequest(const QuerierSituation& at, NodeId node) const {

@@ -36,16 +36,13 @@ TEST(QuerierTurns, NodesThatTakeTurnsGoOnWhenShardsExpire) {
   }
 }
 
-TEST(QuerierTurns, AQueryThatResamplesAllPointsGoesOnFromLevelTen) {
-  for (const auto level : {model::FeatureLevel::kEvidence, model::FeatureLevel::kTurns}) {
-    DownsamplingWorld world({.first_requests = {0min, 1min},
-                             .run_interval = 5min,
-                             .resample_for = 2h,
-                             .expiry_delay = 2min,
-                             .level = level});
-    world.Run(24h);
-    EXPECT_EQ(world.unsafe().empty(), level == model::FeatureLevel::kTurns);
-  }
+TEST(QuerierTurns, AQueryThatResamplesAllPointsGoesOn) {
+  DownsamplingWorld world({.first_requests = {0min, 1min},
+                           .run_interval = 5min,
+                           .resample_for = 2h,
+                           .expiry_delay = 2min});
+  world.Run(24h);
+  EXPECT_TRUE(world.unsafe().empty());
 }
 
 TEST(QuerierTurns, AShardMayExpireDuringALongRun) {

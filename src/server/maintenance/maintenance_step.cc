@@ -26,12 +26,9 @@ class MaintenanceStep {
       : env_(env), clock_(env.health.clock), request_(request) {}
 
   Result<MaintenanceOutcome> Run() && {
-    const Status done =
-        env_.store.CheckFeature(model::SetMaintenance::kLevel)
-            .and_then([this] { return store::AwaitBarrier(env_.store, clock_); })
-            .and_then([this] {
-              return request_.action == MaintenanceAction::kEnd ? End() : StartOrConfirm();
-            });
+    const Status done = store::AwaitBarrier(env_.store, clock_).and_then([this] {
+      return request_.action == MaintenanceAction::kEnd ? End() : StartOrConfirm();
+    });
     if (!done) return tl::unexpected(done.error());
     ReadMetadata();
     if (census_) WarnOfLastingFaults();

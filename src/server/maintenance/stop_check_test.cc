@@ -11,8 +11,8 @@
 #include "model/apply/apply.h"
 #include "model/apply/retention_rules.h"
 #include "model/jobs/shard_jobs.h"
-#include "supervisor/census/copy_review.h"
 #include "supervisor/fitness/claims.h"
+#include "supervisor/losses/copy_review.h"
 
 namespace almanac::server {
 namespace {

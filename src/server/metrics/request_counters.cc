@@ -28,7 +28,6 @@ class CountedExchange final : public http::Exchange {
   void OnDisconnect(std::function<void()> gone) override {
     exchange_->OnDisconnect(std::move(gone));
   }
-  bool MarkConnection(bool is_marked) override { return exchange_->MarkConnection(is_marked); }
   [[nodiscard]] http::Loop& loop() override { return exchange_->loop(); }
 
  private:

@@ -20,7 +20,7 @@
 #include "model/node.h"
 #include "server/membership/member.h"
 #include "store/store.h"
-#include "supervisor/jobs/orders/shard_moves.h"
+#include "supervisor/orders/shard_moves.h"
 
 namespace almanac::server {
 

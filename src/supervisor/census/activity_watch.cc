@@ -117,14 +117,10 @@ std::map<ShardId, double> ActivityWatch::WatchedNode::ShardRates() const {
   return rates;
 }
 
-HandoffLosses& ActivityWatch::LossesOf(Readings* readings, const CensusReport& report) const {
-  if (!readings->losses) readings->losses.emplace(*report.cluster, is_periodic_);
-  return *readings->losses;
-}
-
 void ActivityWatch::Observe(Readings* readings, NodeId node, datanode::NodeStatistics statistics,
-                            const CallTiming& timing, const CensusReport& report) {
-  WatchedNode& watched = readings->nodes[node];
+                            const CallTiming& timing, const CensusReport& report,
+                            const FindLossyQueues& find_lossy) const {
+  WatchedNode& watched = (*readings)[node];
   watched.problem = statistics.handoff.reason;
   watched.is_hidden = statistics.handoff.state == datanode::HandoffQueues::State::kHidden;
   watched.is_too_large = statistics.handoff.is_too_large;
@@ -142,28 +138,8 @@ void ActivityWatch::Observe(Readings* readings, NodeId node, datanode::NodeStati
   if (!watched.activity && seen != nullptr && seen->presence.returned_at < report.leads_since) {
     next.restarted_at = seen->presence.returned_at;
   }
-  // A hung node acknowledges a write once another owner has stored it. Its own part of the write
-  // is in no queue, and is lost in the restart.
-  // A leader that was elected during the hang has no earlier statistics.
-  const auto hang = hung_at_.extract(node);
-  const auto hung_at = hang ? std::optional(hang.mapped()) : std::nullopt;
-  const bool has_restarted = watched.activity
-                                 ? timing.has_new_counters
-                                 : seen != nullptr && seen->presence.returned_at >= hung_at;
-  if (hung_at && has_restarted) {
-    for (const ShardId shard : HotShardsOf(report, node)) missed_.Add({shard, node});
-  }
-  missed_.ObserveSender(report, node, watched.activity.get(), next, has_restarted);
   const bool has_failed = watched.Count(*report.cluster, timing, &next) > 0;
-  if (const std::optional<WriteFault>& fault = next.write_fault) {
-    for (const ShardId shard : fault->shards) {
-      missed_.Add({.shard = shard, .node = node, .is_new = has_failed});
-    }
-  }
-  const std::set<QueueKey> lossy =
-      LossesOf(readings, report)
-          .Observe(report, node, watched.activity.get(), next, timing.has_new_counters, &missed_);
-  watched.queues.Observe(report, &next, lossy);
+  watched.queues.Observe(report, &next, find_lossy(watched.activity.get(), next, has_failed));
   next.workload = {timing.received, watched.Rates(), next.statistics.series, 0,
                    next.pending.size()};
   next.shard_rates = watched.ShardRates();
@@ -184,13 +160,10 @@ void ActivityWatch::Observe(Readings* readings, NodeId node, datanode::NodeStati
   watched.activity = std::make_shared<const NodeActivity>(std::move(next));
 }
 
-void ActivityWatch::Fill(Readings* readings, CensusReport* report) {
-  const auto is_gone = [&](const auto& entry) { return report->Find(entry.first) == nullptr; };
-  std::erase_if(readings->nodes, is_gone);
-  std::erase_if(hung_at_, is_gone);
+void ActivityWatch::Fill(Readings* readings, CensusReport* report) const {
+  std::erase_if(*readings, [&](const auto& entry) { return report->Find(entry.first) == nullptr; });
   for (DataNodeReport& node : report->nodes) {
-    WatchedNode& watched = readings->nodes[node.node.id];
-    if (node.is_hung) hung_at_[node.node.id] = report->taken_at;
+    WatchedNode& watched = (*readings)[node.node.id];
     if (!is_periodic_ && watched.activity) {
       watched.activity = WithoutOutdatedFaults(watched.activity, node, report->taken_at);
     }
@@ -203,8 +176,6 @@ void ActivityWatch::Fill(Readings* readings, CensusReport* report) {
           WallTime{std::min(http->unix_nanos, node.certificate_expiry.value_or(*http).unix_nanos)};
     }
   }
-  LossesOf(readings, *report).Review(report, &missed_);
-  missed_.Fill(report);
 }
 
 }  // namespace almanac::supervisor

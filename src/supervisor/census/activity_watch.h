@@ -8,14 +8,14 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "supervisor/census/census_report.h"
-#include "supervisor/census/handoff_losses.h"
-#include "supervisor/census/missed_writes.h"
 #include "supervisor/census/queue_watch.h"
 #include "supervisor/census/write_watch.h"
 
@@ -29,27 +29,34 @@ struct CallTiming {
   bool has_new_counters = false;  ///< As PresenceTracker::NoteStatistics() has returned.
 };
 
+struct NodeResponse {
+  NodeId node;
+  datanode::NodeStatistics statistics;
+  CallTiming timing;
+};
+
 /// Thread-compatible.
 class ActivityWatch {
   struct WatchedNode;
 
  public:
   /// What the watch has read in one term of leadership. The term keeps it.
-  struct Readings {
-    std::map<NodeId, WatchedNode> nodes;
-    std::optional<HandoffLosses> losses;
-  };
+  using Readings = std::map<NodeId, WatchedNode>;
+  /// Gets a node's previous activity or null, its new one, and whether a write has failed between
+  /// them. Returns the node's queues that have lost writes.
+  using FindLossyQueues =
+      std::function<std::set<QueueKey>(const NodeActivity*, const NodeActivity&, bool has_failed)>;
 
-  ActivityWatch() = default;
   explicit ActivityWatch(bool is_periodic) : is_periodic_(is_periodic) {}
 
   /// Processes the result of one request for the node's statistics. `report` says which nodes are
   /// down.
   void Observe(Readings* readings, NodeId node, datanode::NodeStatistics statistics,
-               const CallTiming& timing, const CensusReport& report);
-  /// Sets the report's missed writes, and what the statistics say of each node.
+               const CallTiming& timing, const CensusReport& report,
+               const FindLossyQueues& find_lossy) const;
+  /// Sets what the statistics say of each node.
   /// Forgets the nodes that are not in the report.
-  void Fill(Readings* readings, CensusReport* report);
+  void Fill(Readings* readings, CensusReport* report) const;
 
  private:
   /// Running sums of the counters' increases. Unlike the counters, they survive a restart.
@@ -79,13 +86,7 @@ class ActivityWatch {
     [[nodiscard]] std::map<ShardId, double> ShardRates() const;
   };
 
-  HandoffLosses& LossesOf(Readings* readings, const CensusReport& report) const;
-
-  bool is_periodic_ = true;  ///< The leader reads the statistics periodically.
-  /// When each node was last seen hung, if that was after its last response. A hang outlasts a
-  /// term, because it may still end in a restart that loses writes.
-  std::map<NodeId, Instant> hung_at_;
-  MissedWrites missed_;
+  bool is_periodic_;  ///< The leader reads the statistics periodically.
 };
 
 }  // namespace almanac::supervisor

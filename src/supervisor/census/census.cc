@@ -11,7 +11,6 @@
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
 #include "model/placement/placement.h"
-#include "supervisor/census/copy_review.h"
 
 namespace almanac::supervisor {
 namespace {
@@ -96,7 +95,6 @@ bool HasAnyLeft(const CensusReport& last, const CensusReport& next) {
 
 Census::Census(CensusEnvironment environment)
     : env_(std::move(environment)),
-      last_review_(std::make_shared<const CopyReview>()),
       report_(std::make_shared<const CensusReport>(
           CensusReport{model::EmptyCluster(), {}, std::make_shared<const ShardTally>()})),
       rounds_("census", 1, 1),
@@ -341,36 +339,31 @@ void Census::Publish() {
   if (is_stopped_) return;
   // Ask first, so that "caught up" also holds for the metadata read next.
   const bool is_current = IsCurrent();
-  const auto term = is_current ? CurrentTerm() : nullptr;
+  const auto leader_term = is_current && env_.term ? env_.term() : nullptr;
+  const auto term = leader_term ? leader_term->Keep<TermState>(leader_term->began_at()) : nullptr;
   CensusReport next{env_.store.view()->cluster, {}, nullptr, env_.clock.Now()};
   next.is_current = is_current;
   next.taken_at_wall = env_.clock.WallNow();
   next.leads_since = term ? term->leads_since : next.taken_at;
   // The review of the copies needs listings of this term.
-  if (term && !term->review) Hurry();
+  if (term && !std::exchange(term->has_report, true)) Hurry();
   const bool is_restoring = IsRestoreRunning(*next.cluster, next.taken_at_wall);
-  std::map<NodeId, decltype(Contact::responses)> responses;
+  std::vector<NodeResponse> responses;
   for (const model::Node& node : next.cluster->public_state().data_nodes->nodes) {
     const bool is_receiving = is_restoring || (env_.is_uploading && env_.is_uploading(node.id));
     const std::lock_guard lock(mutex_);
     next.nodes.push_back(Describe(node, is_receiving, term.get()));
     next.nodes.back().is_in_maintenance =
         model::IsInMaintenance(*next.cluster, node.id, next.taken_at_wall);
-    if (contacts_.contains(node.id)) responses[node.id].swap(contacts_[node.id]->responses);
+    if (!contacts_.contains(node.id)) continue;
+    for (NodeResponse& each : std::exchange(contacts_[node.id]->responses, {}))
+      responses.push_back(std::move(each));
   }
   std::ranges::sort(next.nodes, {}, [](const DataNodeReport& each) { return each.node.id; });
-  ActivityWatch::Readings discarded;
-  ActivityWatch::Readings* readings = term ? &term->readings : &discarded;
-  for (auto& [node, received] : responses) {
-    for (auto& [statistics, timing] : received) {
-      watch_.Observe(readings, node, std::move(statistics), timing, next);
-    }
-  }
-  if (term) watch_.Fill(readings, &next);
-  FindWhatIsOwed(&next, term.get());
+  std::ranges::stable_sort(responses, {}, &NodeResponse::node);
   // If a node returns empty, only new listings of the others show which young shards have points.
   if (term && HasAnyLeft(*report(), next)) Hurry();
-  ClassifyShards(&next, term.get());
+  ClassifyShards(&next, std::move(responses), leader_term.get());
   const auto published = std::make_shared<const CensusReport>(std::move(next));
   {
     const std::lock_guard lock(mutex_);
@@ -379,27 +372,8 @@ void Census::Publish() {
   if (env_.on_round) env_.on_round(*published);
 }
 
-void Census::FindWhatIsOwed(CensusReport* draft, TermState* term) {
-  if (!env_.watches_activity) {
-    if (term != nullptr) draft->absences = WithoutDebts(*draft->cluster);
-    return;
-  }
-  sightings_.Update(*draft, term != nullptr);
-  if (term == nullptr) {
-    CatchUpWatch().Fill(draft, sightings_);
-    draft->absences.clear();
-    draft->missed_writes.clear();
-    return;
-  }
-  term->catch_up.Fill(draft, sightings_);
-  for (const DataNodeReport& node : draft->nodes) {
-    if (std::ranges::count(draft->absences, node.node.id, &model::Absence::node) == 0) {
-      sightings_.NoteRecorded(node.node.id);
-    }
-  }
-}
-
-void Census::ClassifyShards(CensusReport* draft, TermState* term) {
+void Census::ClassifyShards(CensusReport* draft, std::vector<NodeResponse> responses,
+                            store::LeaderTerm* term) {
   CensusReport& next = *draft;
   const auto last = report();
   const Instant began = env_.clock.Now();
@@ -410,14 +384,7 @@ void Census::ClassifyShards(CensusReport* draft, TermState* term) {
       copy.is_refused = env_.is_copy_refused && env_.is_copy_refused(copy.shard, node.node.id);
     }
   }
-  if (term != nullptr) {
-    if (!term->review) {
-      term->review =
-          std::make_shared<const CopyReview>(CopyReview{.changes = last_review_->changes});
-    }
-    next.review = std::make_shared<const CopyReview>(ReviewCopies(*term->review, next));
-    last_review_ = term->review = next.review;
-  }
+  if (env_.inference != nullptr) env_.inference->Complete(draft, std::move(responses), term);
   next.shards = env_.tally(*last, next);
   tally_took_ = env_.clock.Now() - began;
   for (DataNodeReport& node : next.nodes) {

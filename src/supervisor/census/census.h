@@ -31,7 +31,6 @@
 #include "store/store.h"
 #include "supervisor/census/activity_watch.h"
 #include "supervisor/census/announced.h"
-#include "supervisor/census/catch_up_watch.h"
 #include "supervisor/census/census_report.h"
 
 namespace almanac::supervisor {
@@ -43,6 +42,16 @@ enum class Urgency : std::uint8_t { kSparing, kAtOnce };
 /// As IsDnsFailing() in base/os/dns_check.h. Blocks for a second at most.
 using DnsCheck =
     std::function<bool(const std::string& address, const std::vector<std::string>& others)>;
+
+/// Draws the conclusions that a report carries beside its facts.
+class Inference {
+ public:
+  virtual ~Inference() = default;
+  /// `responses` are the statistics that have arrived since the last call. `term` is null on a
+  /// follower. No two calls overlap.
+  virtual void Complete(CensusReport* draft, std::vector<NodeResponse> responses,
+                        store::LeaderTerm* term) = 0;
+};
 
 /// The referenced objects must outlive the census. The functions with a default may be empty.
 struct CensusEnvironment {
@@ -68,6 +77,7 @@ struct CensusEnvironment {
   /// Returns each DataNodeReport::clock_error that is not zero. Blocks for a few seconds at most.
   std::function<std::map<NodeId, Duration>()> find_wrong_clocks = nullptr;
   DnsCheck is_dns_failing = nullptr;
+  Inference* inference = nullptr;
 };
 
 /// Thread-safe. Any user can register any address, so background rounds contact only nodes that
@@ -157,7 +167,7 @@ class Census {
     std::optional<Instant> uploaded_at;
     std::shared_ptr<const ShardListing> listing;
     /// Statistics that no report has taken yet.
-    std::vector<std::pair<datanode::NodeStatistics, CallTiming>> responses;
+    std::vector<NodeResponse> responses;
 
     [[nodiscard]] const Presence& presence() const { return tracker.presence(); }
   };
@@ -170,10 +180,7 @@ class Census {
     /// Since then, the leader has expected a request of the node's gateway, and has got none.
     /// Guarded by mutex_.
     std::map<NodeId, Instant> gateway_silent_since;
-    // publishing_ guards the rest.
-    CatchUpWatch catch_up;
-    ActivityWatch::Readings readings;
-    std::shared_ptr<const CopyReview> review;  ///< Null before the term's first report.
+    bool has_report = false;  ///< Guarded by publishing_.
   };
   /// A change of these starts a round at once: whether the server is current, the start of its
   /// term, the number of data nodes, and their last id.
@@ -188,10 +195,9 @@ class Census {
   /// kFirstWriteSpread and lists them once more, provided that the deadline allows it.
   void ListEverything(Duration patience, Deadline deadline);
   [[nodiscard]] ReportResult Outcome() const;
-  /// Sets what follows from the record of absences. `term` is null on a follower.
-  void FindWhatIsOwed(CensusReport* draft, TermState* term);
-  /// Sets what follows from the listings and the metadata.
-  void ClassifyShards(CensusReport* draft, TermState* term);
+  /// Sets what follows from the listings and the metadata, and has the report completed.
+  void ClassifyShards(CensusReport* draft, std::vector<NodeResponse> responses,
+                      store::LeaderTerm* term);
   /// Whether a node has left or gone down since the last report.
   [[nodiscard]] bool HasNewAbsence();
   void NoteMembers(const std::vector<model::Node>& nodes);
@@ -239,13 +245,8 @@ class Census {
 
   Instant incarnation_check_due_ = Instant::min();  ///< Confined to Tick().
 
-  WaitableMutex publishing_;  ///< Guards the next four. Never held while waiting for a node.
+  WaitableMutex publishing_;  ///< Guards the next one. Never held while waiting for a node.
   Digest contacts_digest_{};  ///< Of the metadata that `contacts_` were made from.
-  /// Outlives a term for the hangs and missed writes that it has seen.
-  ActivityWatch watch_{env_.watches_activity};
-  AbsenceSightings sightings_;
-  /// Outlives a term, because a finding that was not committed is still a reason for suspicion.
-  std::shared_ptr<const CopyReview> last_review_;
   std::atomic<Duration> tally_took_{};
 
   mutable std::mutex mutex_;  ///< Guards the next three, and the fields of each Contact but `node`.

@@ -349,7 +349,7 @@ void Census::Read(const ContactPtr& contact, Instant not_before) {
   const bool is_excused = contact->uploaded_at > timing.asked_at || returned_at > timing.asked_at ||
                           contact->has_responded != true;
   if (!contact->is_unreadable || !is_excused) {
-    contact->responses.emplace_back(std::move(statistics), timing);
+    contact->responses.push_back({contact->node.id, std::move(statistics), timing});
   }
   lock.unlock();
   answered_.NotifyAll();

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// What one server knows of the data nodes and their shard copies. supervisor/fitness judges it, and
-// supplies the tally.
+// What one server knows of the data nodes and their shard copies. The census fills in the facts,
+// supervisor/losses what each copy may lack, and supervisor/fitness the tally.
 //
 // Layer: supervisor/census. Pure: plain values, and functions of them.
 #pragma once
@@ -40,6 +40,11 @@ inline constexpr std::chrono::seconds kFirstWriteSpread{1};
 
 /// A node whose clock is this far from those of most hosts gets no clients.
 inline constexpr Duration kClockErrorMax = std::chrono::hours(1);
+
+/// After this time, a node that is still catching up gets clients again, so that a rolling restart
+/// cannot wait forever. The status continues to warn about the node. The time for which a sender
+/// had already been away when the node left counts too, so a restart does not renew the wait.
+inline constexpr std::chrono::minutes kCatchUpMax{10};
 
 struct ListedCopy {
   ShardId shard;
@@ -163,6 +168,12 @@ struct DataNodeReport {
   [[nodiscard]] std::string_view state_name() const;
 };
 
+/// Returns whether the node is catching up, and kCatchUpMax has not passed.
+[[nodiscard]] inline bool IsHeldForCatchUp(const DataNodeReport& node, Instant now) {
+  return node.is_catching_up &&
+         (node.owed_since ? node.owed_since : node.presence.returned_at) > now - kCatchUpMax;
+}
+
 enum class ShardHealth {
   kHealthy,
   kUnderReplicated,  ///< Has a replica, but fewer than wanted.
@@ -260,7 +271,7 @@ struct CensusReport {
   bool is_current = true;
   std::vector<MissedWrite> missed_writes{};  ///< Those found since the previous report.
   /// What the leader has concluded about the copies, and may not have committed yet. Null on other
-  /// servers. Read it through copy_review.h.
+  /// servers. Read it through losses/copy_review.h.
   std::shared_ptr<const CopyReview> review{};
   WallTime taken_at_wall{};
   Instant leads_since{};  ///< On a follower, the same as `taken_at`.

@@ -16,6 +16,9 @@
 
 namespace almanac::supervisor {
 
+/// The target node and the shard.
+using QueueKey = std::pair<NodeId, ShardId>;
+
 /// Tracks the handoff queues of one node. Thread-compatible.
 class QueueWatch {
  public:

@@ -64,9 +64,7 @@ class RefillPlanner {
     tasks.resize(std::min(tasks.size(), model::kTasksPerJobMax));
     plan_.sound.resize(std::min(plan_.sound.size(), model::kTasksPerJobMax));
     plan_.outdated.resize(std::min(plan_.outdated.size(), model::kTasksPerJobMax));
-    for (const DataNodeReport& node : census_.nodes) {
-      if (node.state == DataNodeState::kDown) plan_.job.absent.push_back(node.node.id);
-    }
+    plan_.job.absent = fitness::Judge(census_).AbsentNodes();
     return std::move(plan_);
   }
 

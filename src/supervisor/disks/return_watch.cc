@@ -13,11 +13,11 @@
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "supervisor/census/census.h"
-#include "supervisor/census/copy_review.h"
 #include "supervisor/census/shard_notes.h"
 #include "supervisor/disks/refill_plan.h"
-#include "supervisor/disks/unseen_copies.h"
+#include "supervisor/losses/copy_review.h"
 #include "supervisor/losses/loss_rules.h"
+#include "supervisor/losses/unseen_copies.h"
 
 namespace almanac::supervisor {
 namespace {
@@ -70,10 +70,7 @@ DiskCalls DiskCalls::Through(const datanode::Client& client) {
 }
 
 void ReturnWatch::Tick() {
-  if (review_.is_running() || !env_.store.term() ||
-      env_.store.cluster()->feature_level() < model::RecordDisk::kLevel) {
-    return;
-  }
+  if (review_.is_running() || !env_.store.term()) return;
   auto report = env_.census.report();
   const bool has_link = std::ranges::any_of(report->nodes, [](const DataNodeReport& node) {
     return node.incarnation != datanode::Incarnation();
@@ -141,9 +138,7 @@ bool ReturnWatch::NeedsNewMarker(const DataNodeReport& node, Process& process) {
     return Examine(node, process, &found) && found.kind != model::DiskKind::kSame;
   }
   if (marker == nullptr) return false;
-  const bool lacks_file =
-      marker->files == 0 && env_.store.cluster()->feature_level() >= model::NoteFiles::kLevel;
-  return marker->requests == 0 || lacks_file;
+  return marker->requests == 0 || marker->files == 0;
 }
 
 Status ReturnWatch::Examine(const DataNodeReport& node, const Process& process,
@@ -223,8 +218,8 @@ void ReturnWatch::ReadStatistics() {
 void ReturnWatch::ProbeUnseenCopies(const CensusReport& report, const DataNodeReport& node) {
   Process& process = ProcessOf(node);
   const NodeId id = node.node.id;
-  if (report.cluster->feature_level() < model::NoteCopies::kLevel || !process.has_shown_marker ||
-      !node.is_listed() || node.uploaded_at > env_.clock.Now() - kReturnRetryPause) {
+  if (!process.has_shown_marker || !node.is_listed() ||
+      node.uploaded_at > env_.clock.Now() - kReturnRetryPause) {
     return;
   }
   // A write has created each copy that fails to open. With that baseline, it counts as missing.
@@ -244,7 +239,7 @@ void ReturnWatch::ProbeUnseenCopies(const CensusReport& report, const DataNodeRe
     change.opened = {NewRejection(report, StartOf(*node.reading.value))};
     held.changes.push_back(std::move(change));
   }
-  if (held.changes.empty() || env_.store.Execute(held)) process.probed.merge(probed);
+  if (held.changes.empty() || env_.ledger.Record(held)) process.probed.merge(probed);
 }
 
 void ReturnWatch::FindReturnedFiles(const CensusReport& report, const DataNodeReport& node,
@@ -274,7 +269,7 @@ void ReturnWatch::FindReturnedFiles(const CensusReport& report, const DataNodeRe
                current->modified_at == note.modified_at) {
       model::NoteShards found;
       found.notes.push_back(NoteOfOlderFile(*current, *node.listing->Find(id)));
-      if (!env_.store.Execute(found)) return;
+      if (!env_.ledger.Record(found)) return;
     }
   }
 }
@@ -340,9 +335,7 @@ Status ReturnWatch::Mark(const DataNodeReport& node, const DiskFinding& found, P
     const auto next = found.kind >= model::DiskKind::kNew ? EpochOfChangedDisk : NextEpoch;
     process.epoch = next(found.recorded, env_.random.Next());
   }
-  // A leader of an earlier level takes any marker with a size for one that has its log.
-  const bool has_file = env_.store.cluster()->feature_level() >= model::NoteFiles::kLevel;
-  const Status created = env_.calls.create_marker(node.node.tcp_address, process.epoch, has_file);
+  const Status created = env_.calls.create_marker(node.node.tcp_address, process.epoch);
   if (!created) return created;
   if (env_.census.AbsenceSince(node) >= Certainty::kSuspected) {
     return Fail(ErrorCode::kUnavailable, "it has restarted meanwhile");
@@ -377,29 +370,6 @@ void ReturnWatch::Refill() {
     log::Warn("Started the refill of copies that a data node has lost",
               {{"job", settled->outcome.value}, {"shards", std::uint64_t{plan.job.tasks.size()}}});
   }
-}
-
-std::string ReturnWatch::WhyUnconfirmed(NodeId id) const {
-  const auto report = env_.census.report();
-  const auto cluster = env_.store.cluster();
-  const DataNodeReport* node = report->Find(id);
-  if (node == nullptr || RecordedEpoch(*cluster, id) == 0) return "";
-  // A deposed leader can find only its successor's marker, which hides that the disk is an old one.
-  const bool lacks_marker = node->listing && node->listing->disk.shown == 0 &&
-                            node->listing->disk.recorded == RecordedEpoch(*cluster, id);
-  if (node->listing && !lacks_marker && env_.census.AbsenceSince(*node) < Certainty::kSuspected &&
-      !HasUnrecordedDisk(*cluster, *node)) {
-    // A job flushes copies, and the statistics then no longer show which ones have begun empty.
-    const Instant since =
-        std::max(report->leads_since, node->presence.returned_at.value_or(Instant::min()));
-    const bool awaits_reading = report->review && !node->reading.value && !node->hides_statistics &&
-                                env_.clock.Now() < since + datanode::kStatisticsPatience;
-    return awaits_reading
-               ? "the leader has not read the statistics of " + node->node.tcp_address + " yet"
-               : "";
-  }
-  return "the leader has not identified the disk of " + node->node.tcp_address +
-         " since its start; if this lasts, check that node's log and free space";
 }
 
 }  // namespace almanac::supervisor

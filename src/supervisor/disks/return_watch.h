@@ -24,6 +24,7 @@
 #include "datanode/client.h"
 #include "supervisor/census/census_report.h"
 #include "supervisor/jobs/job_store.h"
+#include "supervisor/ledger/ledger.h"
 
 namespace almanac::supervisor {
 
@@ -31,7 +32,7 @@ class Census;
 
 /// The calls that mark and probe a disk. Each takes a node's TCP address, and blocks.
 struct DiskCalls {
-  std::function<Status(const std::string&, std::uint64_t epoch, bool has_file)> create_marker;
+  std::function<Status(const std::string&, std::uint64_t epoch)> create_marker;
   std::function<Result<std::uint64_t>(const std::string&, std::uint64_t epoch)> measure_marker;
   std::function<Status(const std::string&, ShardId)> remove;
   std::function<Status(const std::string&, const datanode::ShardPath&)> create_shard;
@@ -46,6 +47,7 @@ struct DiskCalls {
 struct ReturnWatchEnvironment {
   JobStore& store;
   Census& census;
+  Ledger& ledger;
   datanode::NodeObserver& nodes;
   DiskCalls calls;
   const Clock& clock;
@@ -57,15 +59,13 @@ struct ReturnWatchEnvironment {
 class ReturnWatch {
  public:
   ReturnWatch(bool refills, const ReturnWatchEnvironment& environment)
-      : refills_(refills), env_(environment), pool_("losses", 1, 1) {}
+      : refills_(refills), env_(environment), pool_("disks", 1, 1) {}
   ~ReturnWatch() { Stop(); }
   ReturnWatch(const ReturnWatch&) = delete;
   ReturnWatch& operator=(const ReturnWatch&) = delete;
 
   /// Call it a few times a second, from one thread. It never blocks.
   void Tick();
-  /// For JobEnvironment::why_unconfirmed. Never blocks.
-  [[nodiscard]] std::string WhyUnconfirmed(NodeId id) const;
   /// Gives the node a new marker, so that each earlier snapshot of its disk counts as an old disk.
   /// Blocks. It does nothing if the node's disk has never been marked.
   [[nodiscard]] Status RenewMarker(NodeId id);
@@ -103,7 +103,7 @@ class ReturnWatch {
                                DiskFinding* found);
   /// Gets the statistics that the review of the copies needs, even if the periodic reads are off.
   void ReadStatistics();
-  /// See unseen_copies.h. It probes a copy once for each process.
+  /// See losses/unseen_copies.h. It probes a copy once for each process.
   void ProbeUnseenCopies(const CensusReport& report, const DataNodeReport& node);
   /// Ends the loss of each shard whose earlier files the node has loaded, and written to since.
   void FindReturnedFiles(const CensusReport& report, const DataNodeReport& node,

@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(supervisor_fitness SOURCES claims.cc fit_shards.cc judge.cc live_readiness.cc readiness.cc readiness_question.cc
-  standing.cc table.cc DEPS almanac_supervisor_census)
+  standing.cc table.cc DEPS almanac_supervisor_losses)
 
 almanac_test(fitness_test PROGRAM shard_tests
   SOURCES catching_up_test.cc readiness_test.cc standing_test.cc table_test.cc

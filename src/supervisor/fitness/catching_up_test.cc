@@ -6,8 +6,8 @@
 
 #include <algorithm>
 
-#include "supervisor/census/copy_review.h"
 #include "supervisor/fitness/standing.h"
+#include "supervisor/losses/copy_review.h"
 
 namespace almanac::supervisor {
 namespace {
@@ -220,25 +220,6 @@ TEST_F(CatchingUp, AFlappingNodeCostsTheSameEntriesHoweverLongItFlaps) {
     return entries_;
   };
   EXPECT_EQ(entries_for(40), entries_for(400));
-}
-
-class CatchingUpAtLevel11 : public CatchingUp {
- protected:
-  CatchingUpAtLevel11() : CatchingUp(model::FeatureLevel::kDoubts) {}
-};
-
-TEST_F(CatchingUpAtLevel11, TheRecordLivesInMemoryAndANewLeaderTakesAQueueForADebt) {
-  Leave(2);
-  Queue(1000);
-  EXPECT_TRUE(Return(2).is_catching_up);
-  Elect();
-  unread_ = {3};
-  EXPECT_FALSE(Step().is_catching_up);
-  unread_.clear();
-  EXPECT_TRUE(IsHeldForCatchUp(Step(), now_));
-  Queue(1000, 1000);
-  EXPECT_FALSE(Step().is_catching_up);
-  EXPECT_EQ(entries_, 0);
 }
 
 }  // namespace

@@ -10,11 +10,11 @@
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
 #include "model/placement/placement.h"
-#include "supervisor/census/catch_up_watch.h"
-#include "supervisor/census/copy_review.h"
 #include "supervisor/census/job_history.h"
 #include "supervisor/census/shard_notes.h"
 #include "supervisor/fitness/claims.h"
+#include "supervisor/losses/catch_up_watch.h"
+#include "supervisor/losses/copy_review.h"
 
 namespace almanac::supervisor::fitness {
 namespace {
@@ -225,6 +225,14 @@ const std::map<NodeId, JoiningCopies>& Judge::Joining() const {
     });
   }
   return joining_.emplace(std::move(found));
+}
+
+std::vector<NodeId> Judge::AbsentNodes() const {
+  std::vector<NodeId> absent;
+  for (const DataNodeReport& node : census().nodes) {
+    if (OfNode(node.node.id).Has(Condition::kDown)) absent.push_back(node.node.id);
+  }
+  return absent;
 }
 
 Conditions Judge::OfNode(NodeId id) const {

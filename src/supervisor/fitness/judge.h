@@ -77,6 +77,8 @@ class Judge {
 
   /// Returns the node's conditions. A node that the census does not know yet is kUnlisted.
   [[nodiscard]] Conditions OfNode(NodeId id) const;
+  /// The nodes that a job or a check must do without, by rising id.
+  [[nodiscard]] std::vector<NodeId> AbsentNodes() const;
   /// Returns the conditions of each replica. `shard` may come from newer metadata than the census.
   [[nodiscard]] JudgedShard OfShard(const model::Shard& shard) const;
   /// The result has no copies if the metadata lacks the shard.

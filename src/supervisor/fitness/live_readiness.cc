@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "model/conditions/observations.h"
+#include "supervisor/losses/catch_up_watch.h"
 
 namespace almanac::supervisor::fitness {
 

@@ -22,6 +22,7 @@ bool ReadinessQuestion::NeedsLeader() const {
 }
 
 Readiness ReadinessQuestion::OwnAnswer() const {
+  if (server_.store.is_below_floor()) return {};
   // Read the report before the metadata. Then, if the report no longer shows a displaced copy, the
   // metadata already has its refill.
   const auto report = server_.census.report();

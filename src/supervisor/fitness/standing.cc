@@ -13,8 +13,8 @@
 #include "model/conditions/observations.h"
 #include "model/events/event_history.h"
 #include "model/placement/homes.h"
-#include "supervisor/census/copy_review.h"
 #include "supervisor/census/shard_notes.h"
+#include "supervisor/losses/copy_review.h"
 
 namespace almanac::supervisor::fitness {
 namespace {

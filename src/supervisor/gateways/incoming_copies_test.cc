@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "model/conditions/evidence.h"
-#include "supervisor/census/copy_review.h"
 #include "supervisor/gateways/read_verdicts.h"
+#include "supervisor/losses/copy_review.h"
 #include "testing/kits/catching_up.h"
 
 namespace almanac::supervisor {

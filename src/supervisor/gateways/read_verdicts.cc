@@ -6,7 +6,7 @@
 
 #include "base/digest.h"
 #include "model/jobs/shard_jobs.h"
-#include "supervisor/census/catch_up_watch.h"
+#include "supervisor/losses/catch_up_watch.h"
 
 namespace almanac::supervisor {
 
@@ -71,18 +71,6 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
   std::erase_if(verdicts, [](const auto& each) { return each.second.behind.empty(); });
   for (auto& [node, verdict] : verdicts) std::ranges::sort(verdict.behind);
   return verdicts;
-}
-
-bool IsCatchUpUnknown(const CensusReport& report) {
-  const auto is_unread = [](const DataNodeReport& sender) {
-    return sender.state == DataNodeState::kUp && sender.activity_problem.empty() &&
-           !sender.activity;
-  };
-  const auto has_returned = [&](const DataNodeReport& node) {
-    return HasUnrecordableReturn(report, node);
-  };
-  return std::ranges::any_of(report.nodes, has_returned) &&
-         std::ranges::any_of(report.nodes, is_unread);
 }
 
 }  // namespace almanac::supervisor

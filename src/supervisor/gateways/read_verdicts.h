@@ -36,8 +36,4 @@ using IncomingCopies = std::map<ShardId, std::set<NodeId>>;
     const fitness::Judge& judge, const std::set<NodeId>& restarted,
     const std::set<NodeId>& unchecked, const std::map<NodeId, ReadVerdict>& previous);
 
-/// Whether a new leader has yet to learn which nodes are still catching up. That can only happen
-/// below the feature level that records it.
-[[nodiscard]] bool IsCatchUpUnknown(const CensusReport& report);
-
 }  // namespace almanac::supervisor

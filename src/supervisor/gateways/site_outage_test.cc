@@ -6,9 +6,9 @@
 
 #include <string>
 
-#include "supervisor/census/copy_review.h"
 #include "supervisor/fitness/readiness.h"
 #include "supervisor/gateways/read_verdicts.h"
+#include "supervisor/losses/copy_review.h"
 #include "testing/kits/catching_up.h"
 
 namespace almanac::supervisor {

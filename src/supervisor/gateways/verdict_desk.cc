@@ -71,8 +71,7 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report) {
 
 bool VerdictDesk::CanJudge(const CensusReport& report, NodeId id) const {
   // All gateways get their new verdicts together. Otherwise two owners could both refuse a shard.
-  return report.Find(id) != nullptr && report.is_current &&
-         !(census_.watches_activity() && IsCatchUpUnknown(report));
+  return report.Find(id) != nullptr && report.is_current;
 }
 
 void VerdictDesk::Answer() {

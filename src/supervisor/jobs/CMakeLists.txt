@@ -11,5 +11,3 @@ almanac_test(job_patience_test PROGRAM shard_tests
   SOURCES driver/job_patience_test.cc driver/probe_test.cc DEPS almanac_sim_shards LABELS sim)
 almanac_test(job_advance_test PROGRAM shard_tests
   SOURCES driver/job_advance_test.cc DEPS almanac_supervisor_jobs)
-
-add_subdirectory(orders)

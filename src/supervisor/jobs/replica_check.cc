@@ -132,7 +132,7 @@ std::optional<model::ShardVerdict> CompareReplicas(const ReplicaCheck& check,
   verdict.incomplete.reserve(missing.size());
   for (const auto& [node, values] : missing) verdict.incomplete.push_back({node, values});
   // Missing values are reported without delay, and their repair also covers the indexes.
-  const bool checks_index = check.may_check_index && missing.empty() && verdict.problem.empty() &&
+  const bool checks_index = missing.empty() && verdict.problem.empty() &&
                             (check.is_at_rest || check.urgency == CheckUrgency::kSuspect);
   if (checks_index && !FindUnindexed(check, copies, progress, stop, &verdict)) return std::nullopt;
   if (check.is_at_rest && verdict.is_clean()) verdict.copies = equal.all();

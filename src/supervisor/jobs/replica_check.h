@@ -55,8 +55,7 @@ struct ReplicaCheck {
   bool is_at_rest = false;
   CheckUrgency urgency = CheckUrgency::kResting;
   Instant due_since{};
-  bool may_check_index = false;  ///< Every server can store such a finding.
-  bool has_lost_log = false;     ///< An owner has lost unflushed writes since the last verdict.
+  bool has_lost_log = false;  ///< An owner has lost unflushed writes since the last verdict.
   std::vector<model::VerifiedCopy> verified{};  ///< From its last verdict.
 
   [[nodiscard]] std::uint64_t largest() const;

@@ -12,8 +12,8 @@
 #include "datanode/copy_signs.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "supervisor/census/copy_review.h"
 #include "supervisor/census/shard_notes.h"
+#include "supervisor/losses/copy_review.h"
 
 namespace almanac::supervisor {
 namespace {
@@ -185,7 +185,7 @@ class LossRules {
     if (All(&OwnedCopy::is_displaced)) return had_points() && !others.has_job;
     if (PLANTED(StrayHidesLoss) && others.may_have_stray) return false;
     const bool is_gone =
-        (cluster_.feature_level() >= model::NoteCopies::kLevel && HasLastCopyGone()) ||
+        HasLastCopyGone() ||
         (!others.has_job && All([this](const OwnedCopy& copy) { return IsAbsent(copy); }));
     return is_gone && All([this](const OwnedCopy& copy) { return !MayHaveInherited(copy); });
   }

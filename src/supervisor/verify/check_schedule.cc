@@ -11,9 +11,9 @@
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "supervisor/census/activity.h"
-#include "supervisor/census/copy_review.h"
 #include "supervisor/census/disk_identity.h"
 #include "supervisor/census/shard_notes.h"
+#include "supervisor/losses/copy_review.h"
 
 namespace almanac::supervisor {
 namespace {
@@ -98,10 +98,9 @@ bool HasSilentOwner(const model::Cluster& cluster, const CensusReport& report, S
 }
 
 /// Release 0.7.0 records no digests, and neither does a comparison that has not waited for rest.
-bool MayGainDigests(const model::Cluster& cluster, const CensusReport& report,
-                    const model::Shard& shard, const model::ShardVerdict& verdict) {
+bool MayGainDigests(const CensusReport& report, const model::Shard& shard,
+                    const model::ShardVerdict& verdict) {
   return verdict.copies.empty() && verdict.is_clean() &&
-         cluster.feature_level() >= model::FeatureLevel::kDoubts &&
          std::ranges::all_of(shard.owners.list(), [&](const model::ShardOwner& owner) {
            return report.BytesOf(owner.node_id, shard.id) > datanode::kBytesWithoutAPointMax;
          });
@@ -127,7 +126,7 @@ std::vector<ReplicaCheck> ShardsToCompare(const model::Cluster& cluster,
       const bool is_unchanged = verdict != nullptr && verdict->listings == *listings &&
                                 verdict->problem.empty() &&
                                 !MayHaveNewIndex(report, shard, *verdict);
-      if (is_unchanged && !MayGainDigests(cluster, report, shard, *verdict)) continue;
+      if (is_unchanged && !MayGainDigests(report, shard, *verdict)) continue;
       ReplicaCheck check{
           {shard.id, database.name, policy.name, group.start_time, group.end_time}, {}, *listings};
       if (is_unchanged) check.urgency = CheckUrgency::kDigests;
@@ -148,7 +147,6 @@ std::vector<ReplicaCheck> ShardsToCompare(const model::Cluster& cluster,
       check.disks_as_of = model::DisksAsOf(cluster);
       check.doubts_as_of = model::DoubtsAsOf(cluster, shard.id);
       check.last_job = model::JobsOf(cluster).last_id;
-      check.may_check_index = cluster.feature_level() >= model::FeatureLevel::kDiskEpochs;
       check.has_lost_log = std::ranges::any_of(check.owners, [&](const CheckedOwner& owner) {
         return HasLostLogSince(cluster, owner.id, shard.id, verdict);
       });

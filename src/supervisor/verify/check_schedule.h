@@ -18,7 +18,7 @@
 #include "base/clock.h"
 #include "supervisor/census/census_report.h"
 #include "supervisor/jobs/replica_check.h"
-#include "supervisor/losses/loss_watch.h"
+#include "supervisor/verify/loss_watch.h"
 
 namespace almanac::supervisor {
 

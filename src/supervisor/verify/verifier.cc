@@ -34,15 +34,18 @@ std::size_t CountUnchangedFindings(const CensusReport& report) {
 Verifier::Verifier(server::ShardsConfig config, VerifierEnvironment environment)
     : config_(std::move(config)),
       env_(std::move(environment)),
-      tick_(is_enabled() ? CheckSchedule(config_.verify_interval).tick()
-                         : std::chrono::seconds(10)),
+      tick_(TickOf(config_)),
       speed_(config_.verify_rate),
-      pool_("verify", 4, 4) {}
+      pool_("verify", 3, 3) {}
+
+Duration Verifier::TickOf(const server::ShardsConfig& config) {
+  return config.verifies() ? CheckSchedule(config.verify_interval).tick()
+                           : std::chrono::seconds(10);
+}
 
 void Verifier::Tick() {
   const auto cluster = env_.store.cluster();
-  const bool has_work = cluster->feature_level() >= model::RecordVerdicts::kLevel &&
-                        cluster->public_state().max_shard_id != ShardId();
+  const bool has_work = cluster->public_state().max_shard_id != ShardId();
   const auto term = has_work ? env_.store.term() : nullptr;
   const Instant now = env_.clock.Now();
   const std::lock_guard lock(mutex_);
@@ -57,9 +60,6 @@ void Verifier::Tick() {
       return Duration::zero();
     });
   }
-  // Update the notes after every new listing: a shard lost before it is noted goes unnoticed.
-  if (!notes_.IsDue()) return;
-  notes_.Start([this, state = term_] { return UpdateNotes(*state, /*needs_new_tally=*/true); });
 }
 
 void Verifier::Stop() {
@@ -78,7 +78,7 @@ std::optional<VerificationBacklog> Verifier::backlog() const {
 
 void Verifier::Round(TermState& term) {
   // A comparison closes only the doubts that were committed before it was planned.
-  UpdateNotes(term, /*needs_new_tally=*/false);
+  env_.ledger.Flush();
   std::vector<Finished> finished;
   {
     const std::lock_guard lock(mutex_);
@@ -89,7 +89,7 @@ void Verifier::Round(TermState& term) {
     const std::lock_guard lock(mutex_);
     for (const Finished& one : finished) term.in_work.erase(one.check.shard.id);
   }
-  const auto report = env_.report();
+  const auto report = env_.census.report();
   ForgetVerdicts(term, *report);
   if (!is_enabled()) return;
   const LogIndex disks_as_of = model::DisksAsOf(*env_.store.cluster());
@@ -103,13 +103,14 @@ void Verifier::Round(TermState& term) {
   const bool needs_listings = due.at_rest + due.busy > 0 || !finished.empty();
   Dispatch(term, std::move(due), *report);
   if (needs_statistics) static_cast<void>(RefreshStatistics(term, now, /*is_urgent=*/false));
-  if (needs_listings) env_.hurry();
+  if (needs_listings) env_.census.Hurry();
 }
 
 std::shared_ptr<const CensusReport> Verifier::RefreshStatistics(TermState& term, Instant not_before,
                                                                 bool is_urgent) {
-  auto report = env_.refresh(not_before, is_urgent);
-  if (!report) return env_.report();
+  auto report =
+      env_.census.RefreshActivity(not_before, is_urgent ? Urgency::kAtOnce : Urgency::kSparing);
+  if (!report) return env_.census.report();
   term.refreshed_at = std::max(term.refreshed_at, not_before);
   return *std::move(report);
 }
@@ -124,10 +125,6 @@ Instant Verifier::StatisticsTime(const TermState& term, const CensusReport& repo
     oldest = std::min(oldest, is_excused ? std::max(read_at, term.refreshed_at) : read_at);
   }
   return oldest == Instant::max() ? term.refreshed_at : oldest;
-}
-
-std::set<std::string> Verifier::FindDeleting(Instant since) const {
-  return env_.find_deleting ? env_.find_deleting(since) : std::set<std::string>();
 }
 
 bool Verifier::Commit(const model::Command& command) {
@@ -146,8 +143,9 @@ void Verifier::Dispatch(TermState& term, DueChecks due, const CensusReport& repo
       .verified_at_rest = report.shards->verified,
       .busy = due.busy};
   const Instant now = env_.clock.Now();
-  const auto deleting = due.checks.empty() ? std::set<std::string>() : FindDeleting(now);
-  const auto left_to_jobs = env_.left_to_jobs ? env_.left_to_jobs() : std::set<ShardId>();
+  const auto deleting =
+      due.checks.empty() ? std::set<std::string>() : env_.deletes.FindDeleting(now);
+  const auto left_to_jobs = env_.jobs.ShardsToVerify();
   const std::lock_guard lock(mutex_);
   for (Lane& lane : term.lanes) lane.backlog.clear();
   if (term.stop.stop_requested()) return;

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Compares replicas in the background on the leader, records the verdicts and the notes on shards,
+// Compares replicas in the background on the leader, records the verdicts,
 // and starts automatic repairs (decision 0041). It knows the data nodes from the census.
 //
 // Layer: supervisor/verify.
@@ -12,7 +12,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -28,10 +27,14 @@
 #include "base/os/thread.h"
 #include "base/os/waiting.h"
 #include "config/config.h"
+#include "supervisor/census/census.h"
+#include "supervisor/jobs/driver/job_driver.h"
 #include "supervisor/jobs/job_store.h"
+#include "supervisor/ledger/ledger.h"
 #include "supervisor/placement/layout.h"
 #include "supervisor/verify/backlog.h"
 #include "supervisor/verify/check_schedule.h"
+#include "supervisor/verify/delete_watch.h"
 
 namespace almanac::supervisor {
 
@@ -41,16 +44,12 @@ struct VerifierEnvironment {
   copies::ShardCopies& paced;    ///< Within verify-rate.
   copies::ShardCopies& unpaced;  ///< For comparisons that an operator waits for.
   const Clock& clock;
-  std::function<std::shared_ptr<const CensusReport>()> report;
-  /// Asks for newer listings in a later report.
-  std::function<void()> hurry;
-  /// Blocks until it has a report whose statistics were requested after the given time.
-  std::function<Result<std::shared_ptr<const CensusReport>>(Instant, bool is_urgent)> refresh;
-  /// As DeleteWatch::FindDeleting(). May be empty.
-  std::function<std::set<std::string>(Instant)> find_deleting = nullptr;
-  /// As JobDriver::ShardsToVerify(). Only a suspicion makes the verifier compare them. May be
-  /// empty.
-  std::function<std::set<ShardId>()> left_to_jobs = nullptr;
+  Census& census;
+  Ledger& ledger;
+  /// The replicas of a database with a running delete may differ without a loss, and a merge would
+  /// undo the delete. A comparison's flush would also stall a node on which it is deadlocked.
+  DeleteWatch& deletes;
+  JobDriver& jobs;
 };
 
 /// Thread-safe.
@@ -60,6 +59,9 @@ class Verifier {
   ~Verifier() { Stop(); }
   Verifier(const Verifier&) = delete;
   Verifier& operator=(const Verifier&) = delete;
+
+  /// The time between two rounds.
+  [[nodiscard]] static Duration TickOf(const server::ShardsConfig& config);
 
   /// Never blocks. Call it a few times a second.
   void Tick();
@@ -93,16 +95,9 @@ class Verifier {
   struct TermState : std::enable_shared_from_this<TermState> {
     TermState(const store::LeaderTerm& term, const server::ShardsConfig& config,
               Instant first_round)
-        : leads_since(term.began_at()),
-          stop(term.stop()),
-          schedule(config.verify_interval),
-          next_round(first_round) {}
+        : stop(term.stop()), schedule(config.verify_interval), next_round(first_round) {}
 
-    const Instant leads_since;
     const std::stop_token stop;
-
-    WaitableMutex noting;                           ///< Guards the next one.
-    std::shared_ptr<const ShardTally> noted_tally;  ///< The tally that the notes already reflect.
 
     // Confined to Round(), of which one runs at a time.
     CheckSchedule schedule;
@@ -120,10 +115,8 @@ class Verifier {
 
   static constexpr std::size_t kVerdictsPerEntry = 2000;
 
-  /// Returns the pause before the next call with `needs_new_tally`.
-  Duration UpdateNotes(TermState& term, bool needs_new_tally);
   void Round(TermState& term);
-  /// These run inside Round(), except that MarkFlaws() and UpdateNotes() also call Commit().
+  /// These run inside Round(), except that MarkFlaws() also calls Commit().
   [[nodiscard]] std::shared_ptr<const CensusReport> RefreshStatistics(TermState& term,
                                                                       Instant not_before,
                                                                       bool is_urgent);
@@ -137,9 +130,6 @@ class Verifier {
   void Repair(std::vector<model::ShardTask> tasks, LogIndex disks_as_of);
   void Dispatch(TermState& term, DueChecks due, const CensusReport& report);
   bool Commit(const model::Command& command);
-  /// Blocks. The replicas of these databases may differ without a loss, and a merge would undo the
-  /// delete. A comparison's flush would also stall a node on which the delete is deadlocked.
-  [[nodiscard]] std::set<std::string> FindDeleting(Instant since) const;
 
   void Work(TermState& term, Lane& lane);
   /// Needs mutex_. Nothing if no check may begin now.
@@ -164,7 +154,6 @@ class Verifier {
 
   WorkerPool pool_;
   PeriodicTask round_{pool_, env_.clock};
-  PeriodicTask notes_{pool_, env_.clock};  ///< Apart, because a round can wait for statistics.
 };
 
 }  // namespace almanac::supervisor

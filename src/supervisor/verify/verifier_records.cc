@@ -11,27 +11,12 @@
 #include "model/conditions/observations.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "supervisor/census/copy_review.h"
 #include "supervisor/census/job_history.h"
-#include "supervisor/losses/shard_ledger.h"
+#include "supervisor/losses/copy_review.h"
 #include "supervisor/verify/verifier.h"
 
 namespace almanac::supervisor {
 namespace {
-
-constexpr std::chrono::seconds kBetweenNotes{1};
-/// Replaces it while a debt may open or close, so that few such changes die with the leader.
-constexpr std::chrono::milliseconds kBetweenUrgentNotes{200};
-/// The pause after updating the notes is at least this multiple of the time taken: 5 % of a core.
-constexpr int kNotesShare = 20;
-
-Duration LeastPauseAfterNotes(const CensusReport& report) {
-  const auto may_be_owed = [](const DataNodeReport& node) {
-    return node.state == DataNodeState::kDown || node.is_catching_up;
-  };
-  const bool is_urgent = !report.absences.empty() || std::ranges::any_of(report.nodes, may_be_owed);
-  return is_urgent ? kBetweenUrgentNotes : kBetweenNotes;
-}
 
 bool IsSameFinding(const model::ShardVerdict* old, const model::ShardVerdict& now) {
   return old != nullptr && old->problem.empty() == now.problem.empty() &&
@@ -127,7 +112,8 @@ void Verifier::Record(TermState& term, const std::vector<Finished>& finished) {
   // finding; besides, a value that waits in its queue really is missing from the replica.
   if (finding != finished.rend()) {
     queued = RefreshStatistics(term, finding->ended, /*is_urgent=*/true)->QueuedCopies();
-    deleting = FindDeleting(std::ranges::min_element(finished, {}, &Finished::began)->began);
+    deleting =
+        env_.deletes.FindDeleting(std::ranges::min_element(finished, {}, &Finished::began)->began);
   }
   const auto cluster = env_.store.cluster();
   // A whole repair can fit between a comparison and this round.
@@ -139,7 +125,7 @@ void Verifier::Record(TermState& term, const std::vector<Finished>& finished) {
   for (const Finished& one : finished) {
     const ShardId shard = one.check.shard.id;
     std::optional<model::ShardVerdict> result = one.verdict;
-    if (result && MayHaveReadOtherDisk(one.check, *cluster, *env_.report())) result.reset();
+    if (result && MayHaveReadOtherDisk(one.check, *cluster, *env_.census.report())) result.reset();
     if (result && !result->is_clean()) {
       const bool is_changing = busy.contains(shard) ||
                                (jobs.contains(shard) && jobs.at(shard) > one.check.last_job) ||
@@ -215,25 +201,6 @@ void Verifier::ForgetVerdicts(TermState& term, const CensusReport& report) {
     if (command.forgotten.size() == kVerdictsPerEntry) commit();
   });
   if (!command.forgotten.empty()) commit();
-}
-
-Duration Verifier::UpdateNotes(TermState& term, bool needs_new_tally) {
-  const std::lock_guard turn(term.noting);
-  const Instant began = env_.clock.Now();
-  const auto report = env_.report();
-  const Duration pause = LeastPauseAfterNotes(*report);
-  if (needs_new_tally && report->shards == term.noted_tally) return pause;
-  // The findings of an earlier term could overwrite what another leader has recorded since.
-  if (report->leads_since != term.leads_since) return kBetweenUrgentNotes;
-  const auto cluster = env_.store.cluster();
-  if (cluster->feature_level() < model::NoteShards::kLevel) return pause;
-  const std::vector<model::Command> commands = LedgerCommands(*cluster, *report);
-  term.noted_tally = commands.empty() ? report->shards : nullptr;
-  const Duration took = env_.clock.Now() - began;
-  for (const model::Command& command : commands) {
-    if (term.stop.stop_requested() || !Commit(command)) break;
-  }
-  return std::clamp<Duration>(took * kNotesShare, pause, std::max<Duration>(tick_, kBetweenNotes));
 }
 
 }  // namespace almanac::supervisor

@@ -62,7 +62,7 @@ std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) c
     tasks.push_back(std::move(task));
   });
   if (tasks.empty()) return tasks;
-  const std::set<std::string> deleting = FindDeleting(env_.clock.Now());
+  const std::set<std::string> deleting = env_.deletes.FindDeleting(env_.clock.Now());
   std::erase_if(tasks, [&](const auto& task) { return IsInAnyOf(deleting, *cluster, task.shard); });
   return tasks;
 }
@@ -92,7 +92,7 @@ void Verifier::MarkFlaws(const model::Cluster& cluster, const CensusReport& repo
   model::RecordVerdicts clean;
   std::vector<ReplicaCheck> changed = ChangedShards(cluster, report);
   const Instant began = env_.clock.Now();
-  std::set<std::string> deleting = FindDeleting(began);
+  std::set<std::string> deleting = env_.deletes.FindDeleting(began);
   std::erase_if(changed,
                 [&](const auto& check) { return deleting.contains(check.shard.database); });
   std::ranges::stable_sort(changed, {}, Fullness);
@@ -105,9 +105,8 @@ void Verifier::MarkFlaws(const model::Cluster& cluster, const CensusReport& repo
       clean.verdicts.push_back(*verdict);
     }
   }
-  const bool records = is_enabled() && cluster.feature_level() >= model::RecordVerdicts::kLevel;
-  if (records && !clean.verdicts.empty()) Commit(clean);
-  if (!changed.empty()) deleting = FindDeleting(began);
+  if (is_enabled() && !clean.verdicts.empty()) Commit(clean);
+  if (!changed.empty()) deleting = env_.deletes.FindDeleting(began);
   for (placement::Shard& shard : layout->shards) {
     if (IsInAnyOf(deleting, cluster, shard.id)) continue;
     const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard.id);

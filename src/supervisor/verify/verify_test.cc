@@ -9,8 +9,8 @@
 
 #include <gtest/gtest.h>
 
-#include "supervisor/losses/loss_watch.h"
 #include "supervisor/verify/backlog.h"
+#include "supervisor/verify/loss_watch.h"
 
 namespace almanac::supervisor {
 namespace {

@@ -10,16 +10,16 @@
 
 #include "model/apply/apply.h"
 #include "model/conditions/observations.h"
-#include "supervisor/census/catch_up_watch.h"
 #include "supervisor/census/queue_watch.h"
+#include "supervisor/losses/catch_up_watch.h"
 
 namespace almanac::supervisor {
 
 /// Nodes 1 and 2 own shard 1. Node 2 leaves and returns, and node 3 may have a queue for it.
 class CatchingUp : public ::testing::Test {
  protected:
-  explicit CatchingUp(model::FeatureLevel level = model::kSupportedLevel) {
-    Commit(model::RaiseFeatureLevel{level});
+  CatchingUp() {
+    Commit(model::RaiseFeatureLevel{model::kSupportedLevel});
     Commit(model::CreateDataNode{"a", "a"});
     Commit(model::CreateDataNode{"b", "b"});
     Commit(model::CreateDatabase{"db", model::RetentionPolicySpec{"rp", 0, 0, 2}});

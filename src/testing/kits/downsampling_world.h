@@ -36,13 +36,12 @@ class DownsamplingWorld {
     Duration resample_every{};
     Duration resample_for{};
     Duration expiry_delay = std::chrono::minutes(7);  ///< Until the next retention check.
-    model::FeatureLevel level = model::kSupportedLevel;
   };
 
   explicit DownsamplingWorld(Settings settings)
       : settings_(std::move(settings)),
         next_expiry_(now_ + settings_.expiry_delay),
-        cluster_(model::BootstrapCluster({1}, "m:8091", "m:8089", settings_.level)) {
+        cluster_(model::BootstrapCluster({1}, "m:8091", "m:8089", model::kSupportedLevel)) {
     for (const Duration first : settings_.first_requests) {
       const NodeId id(nodes_.size() + 1);
       const std::string host = "d" + std::to_string(id.value());

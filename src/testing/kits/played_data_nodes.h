@@ -11,7 +11,7 @@
 
 #include "supervisor/census/census.h"
 #include "supervisor/fitness/standing.h"
-#include "supervisor/jobs/orders/shard_moves.h"
+#include "supervisor/orders/shard_moves.h"
 #include "testing/sim/supervised/hosts.h"
 
 namespace almanac::supervisor {

@@ -70,8 +70,7 @@ TEST(JobFaults, NoJobActsOnEvidenceFromAnotherDisk) {
   std::set<std::string> aims;
   std::uint64_t count = 0;
   for (; count < seeds && clock.Now() < deadline; ++count) {
-    ScenarioResult result =
-        RunJobScenario(first + count, model::kSupportedLevel, seeds == 1 ? &std::cout : nullptr);
+    ScenarioResult result = RunJobScenario(first + count, seeds == 1 ? &std::cout : nullptr);
     for (const auto& [kind, times] : result.coverage) coverage[kind] += times;
     aims.merge(result.aims);
     for (const auto& [kind, where] : result.violations) {
@@ -101,15 +100,6 @@ using supervisor::job_test::kC;
 void RestartOn(ShardWorld& world, SimDisks& disks, NodeId node, DiskKind kind) {
   disks.Restart(node, kind, Duration());
   for (; !disks.is_settled(); disks.Tick()) world.RunFor(std::chrono::milliseconds(50));
-}
-
-// Before the level kEvidence, no change of disk ends a job. So the checks must find a violation.
-TEST(JobFaults, AreFoundWithoutTheRule) {
-  Violations found;
-  for (std::uint64_t seed = 1; seed <= 1000 && found.empty(); ++seed) {
-    found = RunJobScenario(seed, model::FeatureLevel::kDatabaseMoves, nullptr).violations;
-  }
-  EXPECT_FALSE(found.empty());
 }
 
 TEST(Evidence, IsRejectedOnlyAfterAChangeOfADiskThatItInvolves) {

@@ -11,7 +11,7 @@
 #include "model/conditions/evidence.h"
 #include "model/lookups.h"
 #include "supervisor/census/shard_notes.h"
-#include "supervisor/jobs/orders/job_starter.h"
+#include "supervisor/orders/job_starter.h"
 #include "testing/sim/sim_disks.h"
 
 namespace almanac::testing::sim {
@@ -461,11 +461,10 @@ class JobScenario {
 
 }  // namespace
 
-ScenarioResult RunJobScenario(std::uint64_t seed, model::FeatureLevel level, std::ostream* trace) {
+ScenarioResult RunJobScenario(std::uint64_t seed, std::ostream* trace) {
   ScenarioResult result;
-  InShardWorld(
-      seed, kScenarioNodes,
-      [&](ShardWorld& world) { result = JobScenario(world, seed, trace).Run(); }, level);
+  InShardWorld(seed, kScenarioNodes,
+               [&](ShardWorld& world) { result = JobScenario(world, seed, trace).Run(); });
   return result;
 }
 

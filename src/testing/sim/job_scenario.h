@@ -23,7 +23,6 @@ struct ScenarioResult {
 };
 
 /// Writes each step and each fault to `trace`, unless that is null.
-[[nodiscard]] ScenarioResult RunJobScenario(std::uint64_t seed, model::FeatureLevel level,
-                                            std::ostream* trace);
+[[nodiscard]] ScenarioResult RunJobScenario(std::uint64_t seed, std::ostream* trace);
 
 }  // namespace almanac::testing::sim

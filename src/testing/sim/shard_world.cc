@@ -11,9 +11,9 @@
 namespace almanac::testing::sim {
 namespace {
 
-ClusterSettings ScriptedSettings(model::FeatureLevel level) {
+ClusterSettings ScriptedSettings() {
   ClusterSettings settings{
-      .level = level, .tick = milliseconds(50), .is_whole = false, .acknowledges_queued = true};
+      .tick = milliseconds(50), .is_whole = false, .acknowledges_queued = true};
   settings.shards.move_grace = ShardWorld::kGrace;
   settings.shards.sweep_interval = std::chrono::minutes(1);
   settings.shards.verify_interval = Duration::zero();
@@ -22,8 +22,8 @@ ClusterSettings ScriptedSettings(model::FeatureLevel level) {
 
 }  // namespace
 
-ShardWorld::ShardWorld(SimWorld& world, std::uint64_t nodes, model::FeatureLevel level)
-    : SupervisedCluster(world, ScriptedSettings(level)) {
+ShardWorld::ShardWorld(SimWorld& world, std::uint64_t nodes)
+    : SupervisedCluster(world, ScriptedSettings()) {
   while (hosts.size() < nodes) AddData(StartHost());
   const auto is_marked = [this](const SimHost& host) { return host.IsMarked(cluster()); };
   while (!std::ranges::all_of(hosts, is_marked)) RunFor(settings.tick);
@@ -80,11 +80,11 @@ std::shared_ptr<const supervisor::CensusReport> ShardWorld::TakeCensus() {
 }
 
 void InShardWorld(std::uint64_t seed, std::uint64_t nodes,
-                  const std::function<void(ShardWorld&)>& body, model::FeatureLevel level) {
+                  const std::function<void(ShardWorld&)>& body) {
   log::SetSink([](log::Level, std::string_view) {}, log::Level::kError);
   SimWorld world(seed);
   InSimWorld(world, [&] {
-    ShardWorld running(world, nodes, level);
+    ShardWorld running(world, nodes);
     body(running);
   });
 }

@@ -21,7 +21,7 @@ class ShardWorld final : public SupervisedCluster {
   /// Longer than any simulated write takes, and than a deposed leader stays unaware.
   static constexpr Duration kGrace = seconds(2);
 
-  ShardWorld(SimWorld& world, std::uint64_t nodes, model::FeatureLevel level);
+  ShardWorld(SimWorld& world, std::uint64_t nodes);
 
   [[nodiscard]] supervisor::JobDriver& driver() const { return supervisor().jobs(); }
   [[nodiscard]] supervisor::Verifier& verifier() const { return supervisor().verifier(); }
@@ -42,7 +42,6 @@ class ShardWorld final : public SupervisedCluster {
 };
 
 void InShardWorld(std::uint64_t seed, std::uint64_t nodes,
-                  const std::function<void(ShardWorld&)>& body,
-                  model::FeatureLevel level = model::kSupportedLevel);
+                  const std::function<void(ShardWorld&)>& body);
 
 }  // namespace almanac::testing::sim

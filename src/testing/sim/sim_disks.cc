@@ -12,7 +12,7 @@ void SimDisks::Snapshot(NodeId id) {
   const SimHost& node = world_.node(id);
   if (!node.answers() || returns_.contains(id)) return;
   Volume snapshot{node.markers, node.copies};
-  if (world_.supervisor().losses().RenewMarker(id) &&
+  if (world_.supervisor().disks().RenewMarker(id) &&
       !snapshot.markers.contains(
           datanode::MarkerOf(supervisor::RecordedEpoch(world_.cluster(), id)))) {
     saved_[id].push_back(std::move(snapshot));

@@ -58,6 +58,8 @@ constexpr Bug kBugs[] = {
     {"PromotedBeforeCaughtUp", "a learner becomes a voter before it has caught up", 0,
      "AdmissionTest.IsAskedToHoldItsMembershipBeforeItIsPromoted"},
     // Shard jobs.
+    {"EvidenceOutlastsItsDisk", "a change of disk ends no job", 0,
+     "JobFaults.NoJobActsOnEvidenceFromAnotherDisk"},
     {"MoveWithoutMerge", "a move copies the files and merges nothing", 0,
      "JobSimulation.LosesNoAcknowledgedPoint"},
     {"OutageEndsWaitForDisk", "after a long outage, a task does not wait for an owner's disk", 0,
@@ -86,8 +88,6 @@ constexpr Bug kBugs[] = {
     {"DebtDiesWithLeader", "a new leader forgets what a returned node is owed", 0,
      "Absences.LeadersAtRandom"},
     {"UnreadSenderOwesNothing", "a sender that cannot be read counts as having no queue", 0,
-     "Absences.LeadersAtRandom"},
-    {"LateWriteIsDebt", "a new leader takes any queue for a node that once restarted for a debt", 0,
      "Absences.LeadersAtRandom"},
     {"BehindDonorIsFresh", "a copy that is catching up fills a new owner unnoticed", 0,
      "Absences.LeadersAtRandom"},

@@ -25,7 +25,8 @@ Status CheckLeads(const Call& call) {
 Status CheckNewText(std::string_view what, std::size_t bytes, std::size_t bytes_max) {
   if (bytes <= bytes_max) return {};
   return Fail(ErrorCode::kRejected, std::string(what) + " may have at most " +
-                                        std::to_string(bytes_max) + " bytes, not " + std::to_string(bytes));
+                                        std::to_string(bytes_max) + " bytes, not " +
+                                        std::to_string(bytes));
 }
 
 Status CheckSizes(const model::Command& command) {

@@ -207,19 +207,6 @@ void AnswerChange(const CallPtr& call, const ChangeAccess& command,
   call->Json(boost::json::serialize(body));
 }
 
-/// The command of the first release that does the same, for a cluster that is being upgraded.
-std::optional<model::Command> ReleasedForm(const ChangeAccess& command) {
-  if (!command.permissions.empty() || !command.members.empty()) return std::nullopt;
-  if (command.action == AccessAction::kCreateUser && command.admin) {
-    return model::CreateUser{command.name, command.hash, true};
-  }
-  if (command.action == AccessAction::kDeleteUser) return model::DropUser{command.name};
-  if (command.action == AccessAction::kChangePassword) {
-    return model::UpdateUser{command.name, command.hash};
-  }
-  return std::nullopt;
-}
-
 /// Whether the change ends the admin status of its user, if that is an admin.
 bool RemovesAdmin(const ChangeAccess& command) {
   return command.action == AccessAction::kDeleteUser ||
@@ -229,22 +216,14 @@ bool RemovesAdmin(const ChangeAccess& command) {
 
 void ProposeChange(const CallPtr& call, const ChangeAccess& command) {
   store::Store& store = call->context().store;
-  // The released commands name no actor. Only a caller who needs no further check may use them.
-  const bool is_trusted =
-      CheckRight(call->principal(), Right::kAdmin) ||
-      (command.action == AccessAction::kChangePassword && command.name == command.actor);
-  std::optional<model::Command> released;
-  if (is_trusted && store.view()->cluster->feature_level() < ChangeAccess::kLevel) {
-    released = ReleasedForm(command);
-  }
   // The state machine keeps the last admin too, but cannot see removals on their way to /execute.
   AdminRemovals::Removal removal;
-  if (is_trusted && RemovesAdmin(command)) {
+  if (CheckRight(call->principal(), Right::kAdmin) && RemovesAdmin(command)) {
     removal = call->context().admin_removals->Begin(store, command.name);
     const bool is_exempt = command.action == AccessAction::kDeleteUser && command.actor.empty();
     if (removal.leaves_no_admin && !is_exempt) return call->Fail(400, model::text::kLastAdmin);
   }
-  store.ExecuteOwn(released.value_or(command), call->origin(),
+  store.ExecuteOwn(command, call->origin(),
                    [call, command, hold = removal.hold](const Result<store::Executed>& executed) {
                      AnswerChange(call, command, executed);
                    });
@@ -307,6 +286,8 @@ void ChangeUser(const CallPtr& call) {
   if (const Status fits = CheckNewName("user", user->name); !fits && IsCreation(*action)) {
     return call->Fail(400, fits.error().message);
   }
+  if (const Status fits = CheckNewHash(user->hash); !fits)
+    return call->Fail(400, fits.error().message);
   const ChangeAccess command = CommandOf(call, *action, *user);
   if (const std::string ignored = FindIgnoredField(*parsed, *user, command); !ignored.empty()) {
     return call->Fail(400, ignored);

@@ -9,7 +9,6 @@
 #include <variant>
 
 #include "model/backups/backup_extras.h"
-#include "server/api/metadata/old_tools.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "store/execute_and_wait.h"
@@ -30,16 +29,6 @@ Result<store::Executed> RestoreWithExtras(const Call& call) {
     return tl::unexpected(fits.error());
   }
   auto& [state, extras] = *backup;
-  // A cluster below the level of placement rules has none to clear, and an old tool saved none.
-  std::erase_if(extras, [&](const model::Command& command) {
-    const auto* placement = std::get_if<model::RestorePlacement>(&command);
-    return placement != nullptr && placement->rules == model::PlacementRules() &&
-           (IsFromOldTool(call.request()) || !store.CheckFeature(model::RestorePlacement::kLevel));
-  });
-  for (const model::Command& command : extras) {
-    const Status open = store.CheckFeature(model::RequiredLevel(command));
-    if (!open) return tl::unexpected(open.error());
-  }
   model::RemoveInheritedGrants(state, extras);
   const auto execute = [&](const model::Command& command) {
     return store::ExecuteAndWait(store, call.context().clock, command, call.origin());
@@ -67,12 +56,7 @@ Result<store::Executed> RestoreWithExtras(const Call& call) {
 
 void GetBackupExtras(const CallPtr& call) {
   OnBulkWorker(call, [call] {
-    auto extras = model::BackupExtras(call->context().store.view()->cluster->private_state());
-    // An old tool would save the placement rules, and then refuse to read its own backup.
-    for (model::Command& command : extras) {
-      auto* placement = std::get_if<model::RestorePlacement>(&command);
-      if (placement != nullptr && IsFromOldTool(call->request())) placement->rules = {};
-    }
+    const auto extras = model::BackupExtras(call->context().store.view()->cluster->private_state());
     call->Reply(200, "application/octet-stream", wire::EncodeBackupExtras(extras));
   });
 }

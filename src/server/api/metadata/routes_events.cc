@@ -116,10 +116,7 @@ void GetEvents(const CallPtr& call) {
   if (!query) return call->Fail(query.error());
   const Deadline deadline = call->context().clock.Now() + query->wait;
   AnswerCaughtUp(call, [call, filter = std::move(query->filter), deadline] {
-    const Status open = call->context().store.CheckFeature(model::FeatureLevel::kEvents);
-    if (open) return AnswerEvents(call, filter, deadline);
-    if (open.error().code == ErrorCode::kPrecondition) return call->Fail(409, open.error().message);
-    call->Fail(open.error());
+    AnswerEvents(call, filter, deadline);
   });
 }
 

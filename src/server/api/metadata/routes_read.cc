@@ -101,9 +101,9 @@ boost::json::array MembersJson(const model::Cluster& cluster,
   boost::json::array members;
   for (const model::Member& member : MembersOf(cluster)) {
     members.push_back(boost::json::object{{"raft_id", member.raft_id.value()},
-                       {"http", member.http_address},
-                       {"raft", member.raft_address},
-                       {"voter", configuration.HasVoter(member.raft_id)}});
+                                          {"http", member.http_address},
+                                          {"raft", member.raft_address},
+                                          {"voter", configuration.HasVoter(member.raft_id)}});
   }
   return members;
 }
@@ -124,8 +124,8 @@ boost::json::array RemovalsJson(const model::Cluster& cluster) {
   boost::json::array removals;
   for (const model::RemovalJob& job : RemovalsOf(cluster)) {
     removals.push_back(boost::json::object{{"raft_id", job.raft_id.value()},
-                        {"http", job.http_address},
-                        {"step", std::string(StepName(job.step))}});
+                                           {"http", job.http_address},
+                                           {"step", std::string(StepName(job.step))}});
   }
   return removals;
 }
@@ -162,19 +162,19 @@ void ReplyState(const CallPtr& call) {
   const bool shows_digests = CheckRight(call->principal(), Right::kAdmin).has_value();
   const Digest full = shows_digests ? cluster.full_digest() : Digest{0};
   const Digest shown = shows_digests ? cluster.public_digest() : Digest{0};
-  call->Json(boost::json::serialize(boost::json::object{
-      {"index", cluster.index().value()},
-      {"term", cluster.term().value()},
-      {"applied", view->applied.value()},
-      {"digest", DigestText(full)},
-      {"public_digest", DigestText(shown)},
-      {"state", std::string(StateName(member.identity().state))},
-      {"raft_id", member.identity().raft_id.value()},
-      {"raft_term", member.leadership().term.value()},
-      {"leader", member.LeaderAddress().raft},
-      {"feature_level", model::LevelNumber(cluster.feature_level())},
-      {"members", MembersJson(cluster, member.configuration())},
-      {"removals", RemovalsJson(cluster)}}));
+  call->Json(boost::json::serialize(
+      boost::json::object{{"index", cluster.index().value()},
+                          {"term", cluster.term().value()},
+                          {"applied", view->applied.value()},
+                          {"digest", DigestText(full)},
+                          {"public_digest", DigestText(shown)},
+                          {"state", std::string(StateName(member.identity().state))},
+                          {"raft_id", member.identity().raft_id.value()},
+                          {"raft_term", member.leadership().term.value()},
+                          {"leader", member.LeaderAddress().raft},
+                          {"feature_level", model::LevelNumber(cluster.feature_level())},
+                          {"members", MembersJson(cluster, member.configuration())},
+                          {"removals", RemovalsJson(cluster)}}));
 }
 
 void AnswerPing(const CallPtr& call) {

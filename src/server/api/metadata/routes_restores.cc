@@ -12,7 +12,6 @@
 #include "base/go/go_time.h"
 #include "base/limits.h"
 #include "model/backups/restores.h"
-#include "server/api/metadata/old_tools.h"
 #include "server/api/on_worker.h"
 #include "server/api/shards/job_parameters.h"
 #include "supervisor/census/census.h"
@@ -119,9 +118,7 @@ void ShowRestores(const CallPtr& call) {
   if (!parameters.Accept()) return;
   call->context().store.ReadBarrier([call, id](const Status& is_current) {
     if (!is_current) return call->Fail(is_current.error());
-    const auto answer = [call, id] { AnswerRestores(call, id); };
-    if (!id && IsFromOldTool(call->request())) return PrepareOldRestore(call, answer);
-    OnBulkWorker(call, answer);
+    OnBulkWorker(call, [call, id] { AnswerRestores(call, id); });
   });
 }
 
@@ -134,9 +131,7 @@ void ChangeRestore(const CallPtr& call) {
   const auto execute = [call] {
     const auto command = wire::DecodeCommand(call->request().body, wire::Source::kLog);
     if (!command) return call->Fail(400, command.error().message);
-    const model::FeatureLevel level = call->context().store.view()->cluster->feature_level();
-    if (const auto* finish = std::get_if<model::FinishRestore>(&*command);
-        finish != nullptr && level >= model::FeatureLevel::kDoubts) {
+    if (const auto* finish = std::get_if<model::FinishRestore>(&*command)) {
       return OnDataWorker(call, [call, own = *finish] { FinishWithLoadedShards(call, own); });
     }
     ExecuteRestoreCommand(call, *command);

@@ -23,7 +23,6 @@
 #include "base/limits.h"
 #include "base/numbers.h"
 #include "model/cluster.h"
-#include "server/api/metadata/old_tools.h"
 #include "server/api/routes.h"
 #include "server/failover/data_node_requests.h"
 #include "server/watch/deltas.h"
@@ -294,7 +293,7 @@ void AnswerAfterBarrier(const CallPtr& call, MetaIndex seen, Deadline until) {
   call->context().store.ReadBarrier([call, seen, until](Status passed) {
     if (!passed) {
       call->Fail(passed.error());
-    } else if (!AnswerOldRestore(call)) {
+    } else {
       call->exchange().loop().Post(
           [call, seen, until] { AnswerFrom(call, seen, Read::kLinearizable, until); });
     }

@@ -55,7 +55,7 @@ void Announce(const CallPtr& call) {
     call->Fail(may.error());
     return;
   }
-  // Older servers, and data nodes, name no time of their own.
+  // Data nodes name no time of their own.
   if (const auto written = request->own.time) {
     const WallTime now = call->context().clock.WallNow();
     ToOwnClock(*written, now, &request->heard);

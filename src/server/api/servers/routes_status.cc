@@ -24,8 +24,8 @@
 #include "supervisor/fitness/judge.h"
 #include "supervisor/jobs/driver/job_advance.h"
 #include "supervisor/jobs/driver/job_driver.h"
-#include "supervisor/jobs/orders/job_starter.h"
-#include "supervisor/losses/shard_ledger.h"
+#include "supervisor/ledger/shard_ledger.h"
+#include "supervisor/orders/job_starter.h"
 #include "supervisor/placement/capacity.h"
 #include "supervisor/verify/verifier.h"
 
@@ -77,6 +77,10 @@ boost::json::array StatusNodesJson(const ClusterFacts& facts) {
     one["conditions"] = boost::json::value_from(NamesOf(conditions));
     if (const auto bar = FindBarringCondition(conditions, supervisor::fitness::Purpose::kClients)) {
       one["unfit_for_clients"] = std::string(Name(*bar));
+    }
+    if (const auto bar =
+            FindBarringCondition(conditions, supervisor::fitness::Purpose::kDestination)) {
+      one["unfit-for-shards"] = std::string(Name(*bar));
     }
     if (node.gateway_start) one["gateway"] = true;
     if (node.is_refused) one["problem"] = "its cluster token is missing or refused";

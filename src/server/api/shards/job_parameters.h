@@ -14,7 +14,7 @@
 
 #include "model/commands.h"
 #include "server/api/call.h"
-#include "supervisor/jobs/orders/job_starter.h"
+#include "supervisor/orders/job_starter.h"
 
 namespace almanac::server::routes {
 

@@ -17,7 +17,7 @@
 
 #include "supervisor/census/census_report.h"
 #include "supervisor/jobs/driver/job_transfers.h"
-#include "supervisor/jobs/orders/job_starter.h"
+#include "supervisor/orders/job_starter.h"
 
 namespace almanac::server {
 

@@ -27,7 +27,7 @@
 #include "supervisor/census/census.h"
 #include "supervisor/census/shard_notes.h"
 #include "supervisor/fitness/standing.h"
-#include "supervisor/losses/shard_ledger.h"
+#include "supervisor/ledger/shard_ledger.h"
 
 namespace almanac::server::routes {
 namespace {

@@ -76,7 +76,6 @@ void ExpectHere(const CallPtr& call, const std::string& address) {
 void ExpectAtLeader(const CallPtr& call, const std::string& address) {
   constexpr std::chrono::seconds kExpectTimeout{2};  // With the handshakes of a distant leader.
   const ApiContext& context = call->context();
-  if (context.store.view()->cluster->feature_level() < model::FeatureLevel::kEvents) return;
   if (!http::ParseHostPort(address)) return;
   ExpectHere(call, address);
   const std::string leader = context.member.LeaderAddress().http;

@@ -14,7 +14,7 @@
 #include "store/execute_and_wait.h"
 #include "supervisor/census/census.h"
 #include "supervisor/jobs/driver/job_driver.h"
-#include "supervisor/jobs/orders/self_healer.h"
+#include "supervisor/orders/self_healer.h"
 
 namespace almanac::server::routes {
 namespace {

@@ -25,9 +25,6 @@ namespace {
 /// If `shards` is empty, gives up every lost shard.
 void GiveUp(const CallPtr& call, std::vector<ShardId> shards, bool is_dry_run) {
   const ApiContext& context = call->context();
-  if (const Status level = context.store.CheckFeature(model::GiveUpShards::kLevel); !level) {
-    return FailJobRequest(call, level.error());
-  }
   const auto cluster = context.store.view()->cluster;
   const std::vector<ShardId> lost = supervisor::LostShards(*cluster);
   if (shards.empty()) shards = lost;

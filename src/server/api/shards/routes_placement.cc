@@ -157,9 +157,6 @@ std::string ReadPlacedDatabase(const CallPtr& call, bool must_exist, JobParamete
 void StorePlacementRule(const CallPtr& call, const model::SetPlacementRule& command,
                         bool is_dry_run) {
   const ApiContext& context = call->context();
-  if (const Status open = context.store.CheckFeature(model::SetPlacementRule::kLevel); !open) {
-    return FailJobRequest(call, open.error());
-  }
   model::Applied applied;
   if (is_dry_run) {
     applied = model::Apply(context.store.view()->cluster, command, {});

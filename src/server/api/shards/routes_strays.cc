@@ -12,7 +12,7 @@
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
 #include "supervisor/census/census.h"
-#include "supervisor/jobs/orders/job_starter.h"
+#include "supervisor/orders/job_starter.h"
 
 namespace almanac::server::routes {
 namespace {

@@ -83,7 +83,7 @@ void JobDriver::Tick() {
   const auto term = env_.store.term();
   term_ = term ? term->Keep<TermState>(*term, env_, config_) : nullptr;
   const auto cluster = env_.store.cluster();
-  if (!term_ || cluster->feature_level() < model::FeatureLevel::kShardJobs) return;
+  if (!term_) return;
   std::erase_if(term_->tasks, [&](const auto& entry) {
     const model::ShardJob* job = model::FindJob(*cluster, entry.first.first);
     return job == nullptr || job->tasks.at(entry.first.second)->step == model::TaskStep::kFinished;
@@ -192,7 +192,7 @@ std::set<std::size_t> JobDriver::FindDelayedDeletions(const model::Cluster& clus
     if (!has_waited && (task.step != model::TaskStep::kClear || !next_after(now))) {
       return std::nullopt;
     }
-    if (!census) census = env_.census();
+    if (!census) census = env_.census.report();
     const bool deletes =
         has_waited || census->BytesOf(node, task.shard) > datanode::kBytesWithoutAPointMax;
     const std::optional<WallTime> until = next_after(census->TimeOn(node, now));
@@ -299,15 +299,13 @@ JobDriver::ActiveTaskPtr JobDriver::ActivateTask(const TaskInCluster& at) {
   if (task.step != model::TaskStep::kQueued) {
     // Data nodes still obey a deposed leader, so let its last operation on this task end first.
     active->resumes_at = term_->leads_since + std::max(GraceOf(at.job), step_down_time_);
-    active->memory.is_inherited = task.step == model::TaskStep::kAdmit && task.missing_values > 0 &&
-                                  at.cluster.feature_level() >= model::FeatureLevel::kDoubts;
+    active->memory.is_inherited = task.step == model::TaskStep::kAdmit && task.missing_values > 0;
   } else if (task.kind == model::TaskKind::kRefill) {
     // The job's start has disowned the node, and only writes in flight could create a copy since.
     const Instant landed =
         term_->first_seen[at.job.id] + std::min<Duration>(GraceOf(at.job), kBriefPatience);
     active->freshness.since = std::min(now, std::max(landed, now - kFirstListingAgeMax));
-  } else if (model::CopyRecordsOf(at.cluster).Find(task.shard, task.destination) == nullptr &&
-             at.cluster.feature_level() >= model::FeatureLevel::kShardFiles) {
+  } else if (model::CopyRecordsOf(at.cluster).Find(task.shard, task.destination) == nullptr) {
     active->freshness.since = std::max(term_->first_seen[at.job.id], now - kFirstListingAgeMax);
   }
   return active;

@@ -62,7 +62,7 @@ std::optional<std::uint64_t> JobVerdicts::HashListings(const ReplicaCheck& check
   for (const CheckedOwner& owner : check.owners) {
     const auto listing = env_.nodes.List(owner.address, datanode::kNow, stop);
     if (!listing || !listing->value->contains(check.shard.id) ||
-        (env_.why_unconfirmed && !env_.why_unconfirmed(owner.id).empty())) {
+        !env_.WhyUnconfirmed(owner.id).empty()) {
       return std::nullopt;
     }
     hash.Add(owner.id, datanode::ListedVersion(listing->value->at(check.shard.id)));
@@ -93,7 +93,7 @@ void JobVerdicts::Verify(const TaskInCluster& at, std::vector<model::VerifiedCop
   if (!listings) return;
   check.listings = *listings;
   check.disks_as_of = model::DisksAsOf(at.cluster);
-  check.is_at_rest = check.may_check_index = true;
+  check.is_at_rest = true;
   check.verified = std::move(verified);
   std::optional<model::ShardVerdict> verdict = CompareReplicas(check, env_.copies, progress, stop);
   if (!verdict || verdict->copies.empty() || HashListings(check, stop) != listings) return;

@@ -315,4 +315,27 @@ void NodeProbes::CountUpload(NodeId node, std::uint64_t bytes) {
   notes_[node].bytes += bytes;
 }
 
+std::string JobEnvironment::WhyUnconfirmed(NodeId id) const {
+  const auto report = census.report();
+  const auto cluster = store.cluster();
+  const DataNodeReport* node = report->Find(id);
+  if (node == nullptr || RecordedEpoch(*cluster, id) == 0) return "";
+  // A deposed leader can find only its successor's marker, which hides that the disk is an old one.
+  const bool lacks_marker = node->listing && node->listing->disk.shown == 0 &&
+                            node->listing->disk.recorded == RecordedEpoch(*cluster, id);
+  if (node->listing && !lacks_marker && census.AbsenceSince(*node) < Certainty::kSuspected &&
+      !HasUnrecordedDisk(*cluster, *node)) {
+    // A job flushes copies, and the statistics then no longer show which ones have begun empty.
+    const Instant since =
+        std::max(report->leads_since, node->presence.returned_at.value_or(Instant::min()));
+    const bool awaits_reading = report->review && !node->reading.value && !node->hides_statistics &&
+                                clock.Now() < since + datanode::kStatisticsPatience;
+    return awaits_reading
+               ? "the leader has not read the statistics of " + node->node.tcp_address + " yet"
+               : "";
+  }
+  return "the leader has not identified the disk of " + node->node.tcp_address +
+         " since its start; if this lasts, check that node's log and free space";
+}
+
 }  // namespace almanac::supervisor

@@ -21,6 +21,7 @@
 #include "base/os/waiting.h"
 #include "base/random.h"
 #include "datanode/node_observer.h"
+#include "supervisor/census/census.h"
 #include "supervisor/copies/shard_copies.h"
 #include "supervisor/jobs/job_store.h"
 #include "supervisor/jobs/steps/next_action.h"
@@ -36,10 +37,11 @@ struct JobEnvironment {
   datanode::NodeObserver& nodes;
   const Clock& clock;
   Random& random;
-  std::function<std::shared_ptr<const CensusReport>()> census = nullptr;
+  const Census& census;
+
   /// Why the node's files must not be used now: it has restarted, and its disk is not identified
-  /// yet. Empty if they may.
-  std::function<std::string(NodeId)> why_unconfirmed = nullptr;
+  /// yet. Empty if they may. Never blocks.
+  [[nodiscard]] std::string WhyUnconfirmed(NodeId id) const;
 };
 
 /// How recent a shared answer must be for a task. The probes advance it.

@@ -116,9 +116,9 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
   const model::Node* node = model::FindDataNode(at.cluster.public_state(), operation.node);
   const Instant began = env_.clock.Now();
   ShardObservation seen;
-  const bool is_undoing = at.task().result != model::TaskResult::kNone && env_.census &&
-                          kind != OperationKind::kIdentify;
-  if (std::string why = is_undoing ? WhyUndoingFails(at, operation, *env_.census()) : "";
+  const bool is_undoing =
+      at.task().result != model::TaskResult::kNone && kind != OperationKind::kIdentify;
+  if (std::string why = is_undoing ? WhyUndoingFails(at, operation, *env_.census.report()) : "";
       !why.empty()) {
     seen = Observed(OperationCode::kFailed, std::move(why));
   } else if (kind == OperationKind::kBarrier) {
@@ -142,7 +142,7 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
     } else if (kind == OperationKind::kIdentify) {
       seen = IdentifyOwners(request);
     } else if (kind == OperationKind::kRank) {
-      if (env_.census) seen.best = BestDonor(at.cluster, *env_.census(), at.task().shard, node->id);
+      seen.best = BestDonor(at.cluster, *env_.census.report(), at.task().shard, node->id);
     } else {
       seen = UseCopies(request, freshness);
       // The probe's empty copy counts as unlisted, so it needs no new listing.
@@ -156,8 +156,8 @@ ShardObservation ShardIo::Perform(const TaskInCluster& at, const ShardOperation&
 
 std::string ShardIo::WhyOtherDisk(const Request& request) const {
   for (const model::Node* node : {request.target, &request.node}) {
-    if (node == nullptr || !env_.why_unconfirmed) continue;
-    if (std::string why = env_.why_unconfirmed(node->id); !why.empty()) return why;
+    if (node == nullptr) continue;
+    if (std::string why = env_.WhyUnconfirmed(node->id); !why.empty()) return why;
   }
   // This comes second, because the record of a changed disk also confirms that disk.
   const NodeId changed = model::FindChangedDisk(*env_.store.cluster(), request.at.task(),
@@ -169,13 +169,13 @@ ShardObservation ShardIo::IdentifyOwners(const Request& request) {
   const TaskInCluster& at = request.at;
   for (const model::ShardOwner& owner : OwnersOfTask(at.cluster, at.task().shard)) {
     const model::Node* node = model::FindDataNode(at.cluster.public_state(), owner.node_id);
-    if (node == nullptr || node == &request.node || !env_.why_unconfirmed ||
+    if (node == nullptr || node == &request.node ||
         std::ranges::count(at.job.absent, node->id) > 0) {
       continue;
     }
     // A deletion also waits for an owner that has stopped since its proof.
     const bool must_run = request.operation.purpose == ShardOperation::Purpose::kProof;
-    std::string why = env_.why_unconfirmed(node->id);
+    std::string why = env_.WhyUnconfirmed(node->id);
     if (!why.empty() && (must_run || !probes_.FindDown(*node, request.stop))) {
       return Observed(OperationCode::kFailed, std::move(why));
     }
@@ -192,8 +192,8 @@ ShardObservation ShardIo::UseCopies(const Request& request, Freshness& freshness
       return Upload(request);
     case OperationKind::kMerge: {
       const auto is_behind = [&](bool has_responded) {
-        return request.operation.mode == copies::Mode::kTail && env_.census &&
-               IsDonorBehind(*env_.store.cluster(), *env_.census(), request.at.task().shard,
+        return request.operation.mode == copies::Mode::kTail &&
+               IsDonorBehind(*env_.store.cluster(), *env_.census.report(), request.at.task().shard,
                              request.node.id, has_responded);
       };
       // The donor can catch up during the merge, or the census can notice its absence only then.
@@ -219,7 +219,7 @@ ShardObservation ShardIo::UseCopies(const Request& request, Freshness& freshness
 ShardObservation ShardIo::Window(const Request& request) const {
   const auto cluster = env_.store.cluster();
   const ShardId shard = request.at.task().shard;
-  const WallTime now = env_.census()->TimeOn(request.node.id, env_.clock.WallNow());
+  const WallTime now = env_.census.report()->TimeOn(request.node.id, env_.clock.WallNow());
   const Duration margin = LongGrace(move_grace_);
   const std::string why = WhyNotRemoveNow(*cluster, shard, request.node.id, now, margin);
   if (why.empty()) return {};
@@ -320,7 +320,7 @@ ShardObservation ShardIo::Upload(const Request& request) {
   }
   if (auto down = DownNode(request, false)) return *down;
   if (auto fenced = Fence(at); fenced.code != OperationCode::kOk) return fenced;
-  const auto census = env_.census();
+  const auto census = env_.census.report();
   probes_.BeginUpload(target.id);
   const copies::UploadReport report = env_.copies.Upload(
       {IdentityOfTask(at), request.node.tcp_address, target.tcp_address},
@@ -348,7 +348,7 @@ ShardObservation ShardIo::Upload(const Request& request) {
     ++unaccepted_[key];
   }
   if (report.is_destination_untouched) return seen;
-  if (env_.why_unconfirmed && !env_.why_unconfirmed(target.id).empty()) return seen;
+  if (!env_.WhyUnconfirmed(target.id).empty()) return seen;
   // Remove the partial upload at once, because it may fill the disk. It needs no removal window:
   // its files were never indexed, so the deletion drops no series.
   if (auto fenced = Fence(at); fenced.code != OperationCode::kOk) return fenced;

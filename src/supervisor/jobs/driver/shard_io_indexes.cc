@@ -73,7 +73,7 @@ ShardObservation ShardIo::RepairIndexes(const Request& request) {
         .code = ShardObservation::Code::kFailed,
         .reason = "run `entropy show` when it lists its shards again: " + listing.error().message};
   }
-  const WallTime began = env_.census()->TimeOn(node, WallTime{request.at.job.started_at});
+  const WallTime began = env_.census.report()->TimeOn(node, WallTime{request.at.job.started_at});
   ShardObservation seen;
   for (const auto& [id, held] : *listing->value) {
     const model::ShardView shard = model::FindShard(request.at.cluster, id);

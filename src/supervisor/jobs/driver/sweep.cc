@@ -85,10 +85,8 @@ SweepPlan PlanSweep(const model::Cluster& cluster, const CensusReport& report, W
 }
 
 void Sweep(const JobEnvironment& environment) {
-  if (!environment.census || model::CopyRecordsOf(*environment.store.cluster()).by_copy.empty()) {
-    return;
-  }
-  const auto report = environment.census();
+  if (model::CopyRecordsOf(*environment.store.cluster()).by_copy.empty()) return;
+  const auto report = environment.census.report();
   const SweepPlan plan =
       PlanSweep(*environment.store.cluster(), *report, environment.clock.WallNow());
   const auto commit = [&](const model::Command& command) {

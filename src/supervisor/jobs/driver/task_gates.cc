@@ -180,9 +180,7 @@ Gate TaskGates::GateOfRefill(const PlacedTask& placed, bool is_overdue) const {
     if (tally.unjoined != placed.position) return Gate::kAwaitsNewer;
     return is_harmless ? Gate::kOpen : Gate::kJoinsAlone;
   }
-  const bool can_hold = cluster_.feature_level() >= model::FeatureLevel::kEvidence;
-  return can_hold && tally.uncopied == placed.position ? Gate::kCopiesAhead
-                                                       : Gate::kAwaitsDeletions;
+  return tally.uncopied == placed.position ? Gate::kCopiesAhead : Gate::kAwaitsDeletions;
 }
 
 TaskGates::RefillKey TaskGates::RefillKeyOf(const model::ShardTask& task) const {

@@ -57,8 +57,7 @@ std::optional<StepReplay::IndexFindings> StepReplay::CheckIndexes(const Nodes& o
 
 bool StepReplay::Verify(Kind kind) {
   const bool is_wanted = model::AddsOwner(task_.kind) && IsLarge() && !IsExpendable() &&
-                         task_.missing_values + memory_.written == 0 &&
-                         cluster_.feature_level() >= model::FeatureLevel::kDoubts;
+                         task_.missing_values + memory_.written == 0;
   return !is_wanted || Ask({kind}) != nullptr;
 }
 

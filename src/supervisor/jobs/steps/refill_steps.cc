@@ -36,8 +36,7 @@ void StepReplay::DisownLostCopy() {
 bool StepReplay::MayUploadAgainFrom(NodeId donor) const {
   return !memory_.has_uploaded_again && !IsInMove() &&
          donor != (memory_.donor == NodeId() ? task_.source : memory_.donor) &&
-         Owns(task_.source) && MayDonate(task_.source) &&
-         cluster_.feature_level() >= model::FeatureLevel::kShardFiles;
+         Owns(task_.source) && MayDonate(task_.source);
 }
 
 // First merges the values that only the destination has into the donor, so that queries still see

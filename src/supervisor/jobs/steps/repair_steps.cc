@@ -21,7 +21,6 @@ constexpr unsigned kRepairRoundsMax = 5;
 // Values have no version, so a repair never overwrites one.
 void StepReplay::MergeOwners() {
   const bool repairs = task_.kind == TaskKind::kRepair;
-  const bool may_upload = repairs && cluster_.feature_level() >= model::RefillReplica::kLevel;
   Nodes owners = OwnersExcept(NodeId(), job_.absent);
   std::ranges::sort(owners);
   std::uint64_t missing = 0;
@@ -36,7 +35,7 @@ void StepReplay::MergeOwners() {
     const bool writes = repairs && !placement::IsMarkedFull(cluster_, to);
     // The task's destination is the last node that got an upload. Only higher ids follow.
     const Purpose purpose =
-        writes && may_upload && to > task_.destination ? Purpose::kMergeOrUpload : Purpose::kPlain;
+        writes && to > task_.destination ? Purpose::kMergeOrUpload : Purpose::kPlain;
     // The other owners mostly have the same values, so their counts must not be added.
     std::uint64_t lacking = 0;
     for (const NodeId from : owners) {

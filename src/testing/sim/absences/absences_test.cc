@@ -229,10 +229,9 @@ TEST(Absences, HandoffAtRandom) {
 
 TEST(Absences, DeletesAtRandom) {
   Coverage counts = RunWorlds(50, [](SimWorld& world) { CopyScenario(world).RunDeletes(); });
-  ExpectReached(counts,
-                {"delete", "drop", "expiry", "flush", "restart", "all servers restart",
-                 "leader death at a commit", "without periodic statistics", "without verification",
-                 "below the level of the record", "a healthy copy was judged"});
+  ExpectReached(counts, {"delete", "drop", "expiry", "flush", "restart", "all servers restart",
+                         "leader death at a commit", "without periodic statistics",
+                         "without verification", "a healthy copy was judged"});
 }
 
 TEST(Absences, LossesAtRandom) {

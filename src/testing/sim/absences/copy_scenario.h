@@ -14,7 +14,7 @@
 
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
-#include "supervisor/census/copy_review.h"
+#include "supervisor/losses/copy_review.h"
 #include "testing/sim/absences/doubt_checker.h"
 
 namespace almanac::testing::sim::absences {
@@ -25,7 +25,6 @@ class CopyScenario : public Stage {
   explicit CopyScenario(SimWorld& world) : Stage(world, DrawSettings(world.random())) {
     if (!reads_statistics()) Note("without periodic statistics");
     if (!settings.shards.verifies()) Note("without verification");
-    if (!has_record()) Note("below the level of the record");
     for (int i = 0; i < 3; ++i) StartHost();
     for (SimHost& each : hosts) AddData(each);
     AddReplicated({host(0).id, host(1).id});
@@ -77,10 +76,10 @@ class CopyScenario : public Stage {
            victim, "has lost points unnoticed");
     if (loss == Loss::kFailsToOpen && Chance(0.7)) {
       Note("the damaged files are moved away");
-      death_at_commit = has_record() ? 0.4 : 0;
+      death_at_commit = 0.4;
       SetWrites(true);
       Restart({&victim}, [&] { victim.copies.erase(kShard); });
-      if (has_record()) EndServers();
+      EndServers();
       Settle();
       Expect(limit != nullptr || !ReadinessOf(victim).gets_clients(), victim,
              "gets clients for a copy that was created again");
@@ -104,7 +103,7 @@ class CopyScenario : public Stage {
     Restart({&host(0)});
     Settle();
     if (!ReadinessOf(host(0)).gets_clients()) Note("deleted points have barred a node");
-    if (has_record() && Chance(0.5)) EndServers();
+    if (Chance(0.5)) EndServers();
     if (Chance(0.7)) Flush({&host(1)});
     Note("compaction", &host(1));
     host(1).copies.at(kShard).deleted.clear();
@@ -149,8 +148,7 @@ class CopyScenario : public Stage {
     }
     Settle();
     const bool fails_to_open = Chance(0.3);
-    takes_writes =
-        has_record() && Chance(0.6) && (fails_to_open ? reads_statistics() : owners.size() == 1);
+    takes_writes = Chance(0.6) && (fails_to_open ? reads_statistics() : owners.size() == 1);
     const bool was_written = takes_writes;
     Note(std::string(fails_to_open ? "a shard fails to open" : "a shard is gone") +
          (takes_writes ? " under writes" : ""));
@@ -186,14 +184,12 @@ class CopyScenario : public Stage {
   static constexpr ShardId kLostShard{3};
 
   [[nodiscard]] SimShard& shard() { return shards.at(kShard); }
-  [[nodiscard]] bool has_record() const { return settings.level >= model::NoteCopies::kLevel; }
   [[nodiscard]] bool reads_statistics() const { return settings.shards.node_statistics == "on"; }
 
   static ClusterSettings DrawSettings(Random& random) {
     ClusterSettings drawn;
     if (random.Chance(0.25)) drawn.shards.node_statistics = "off";
     if (random.Chance(0.4)) drawn.shards.verify_interval = Duration::zero();
-    if (random.Chance(0.15)) drawn.level = model::FeatureLevel::kTurns;
     return drawn;
   }
   /// Adds kLostShard.
@@ -214,7 +210,6 @@ class CopyScenario : public Stage {
 
   /// Returns the limit of the manual by which this loss may go unnoticed, or null.
   [[nodiscard]] const char* FindLimit(Loss loss, bool has_files, bool do_servers_die) {
-    if (!has_record() && !has_files && do_servers_die) return "the baseline was only in memory";
     if (loss != Loss::kVanishes || !shard().takes_writes) return nullptr;
     if (has_files && reads_statistics() && !do_servers_die) return nullptr;
     return "a copy was replaced between two listings of one process";

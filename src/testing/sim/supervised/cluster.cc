@@ -32,7 +32,8 @@ SupervisedCluster::SupervisedCluster(SimWorld& world, ClusterSettings first)
     : SimHosts(world),
       settings(std::move(first)),
       http_(world),
-      cluster_(model::BootstrapCluster({1}, MetaServerAddress(1), "meta1:8089", settings.level)) {
+      cluster_(model::BootstrapCluster({1}, MetaServerAddress(1), "meta1:8089",
+                                       model::kSupportedLevel)) {
   for (Endpoint server = 1; server <= (settings.is_whole ? kMetaServers : 1); ++server)
     StartServer(server);
   Elect(1);

@@ -24,7 +24,6 @@
 namespace almanac::testing::sim {
 
 struct ClusterSettings {
-  model::FeatureLevel level = model::kSupportedLevel;
   server::ShardsConfig shards = [] {
     server::ShardsConfig config;
     config.move_grace = seconds(10);

@@ -85,7 +85,7 @@ std::unique_ptr<datanode::Connection> SimHosts::Connect(const std::string& addre
 }
 
 supervisor::DiskCalls SimHosts::DiskCalls() {
-  return {[this](const std::string& address, std::uint64_t epoch, bool /*has_file*/) {
+  return {[this](const std::string& address, std::uint64_t epoch) {
             return Reach(address).and_then([&](SimHost* host) -> Status {
               if (now() < host->takes_markers_from) return Fail(ErrorCode::kRejected, "disk error");
               host->markers[datanode::MarkerOf(epoch)] = {};

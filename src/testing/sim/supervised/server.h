@@ -11,7 +11,7 @@
 #include <memory>
 
 #include "http/server/exchange.h"
-#include "supervisor/jobs/orders/job_starter.h"
+#include "supervisor/orders/job_starter.h"
 #include "supervisor/supervisor.h"
 #include "testing/sim/supervised/hosts.h"
 #include "testing/sim/supervised/replica.h"
