@@ -1,13 +1,11 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The earlier releases, by commit, and where scripts/build_released puts their builds."""
-import os
-import unittest
+"""The releases whose files must open, by commit, and where scripts/build_released puts a release's programs."""
 from pathlib import Path
 
 #: Version 0.1.0, at feature level 0.
 FIRST = "3d93657"
-#: Also reports the version 0.1.0. Its jobs read shards with a query that the fake data node lacks.
+#: Also reports the version 0.1.0.
 LEVEL_4 = "9e6d65a"
 #: Version 0.2.0.
 LEVEL_5 = "b94cc4c"
@@ -32,15 +30,12 @@ VERSION_0_11 = "a76df53"
 
 ALL = (FIRST, LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9, LEVEL_10, LEVEL_11, VERSION_0_9,
        LEVEL_12, VERSION_0_11)
+#: Only this release's programs must work with today's.
 LAST = ALL[-1]
-#: The release check builds and runs only these. In ALMANAC_RELEASES, the word "sample" stands for them.
-SAMPLE = f"{FIRST} {LAST}"
 
 
 def prefix(commit: str) -> Path:
-    """The directory with the release's bin, include and lib. Skips the test case if ALMANAC_RELEASES omits it."""
-    if commit not in os.environ.get("ALMANAC_RELEASES", commit).replace("sample", SAMPLE).split():
-        raise unittest.SkipTest(f"ALMANAC_RELEASES omits {commit}")
+    """The directory with the release's bin, include and lib."""
     path = Path(__file__).resolve().parents[2] / "build" / "released" / commit
     if not (path / "bin").is_dir():
         raise FileNotFoundError(f"{path}/bin is missing; run scripts/build_released")

@@ -1,8 +1,8 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 #
-# The promises to users of earlier releases: their files open, their client programs build, and their interfaces exist.
-# The tests of the tier `all`, and their samples, need scripts/build_released.
+# The files of every release open. The last release's client programs build, and its interfaces exist.
+# The tests of the tier `release` need scripts/build_released.
 if(NOT TARGET influxd-meta OR NOT TARGET influxd-ctl)
   return()
 endif()
@@ -16,14 +16,13 @@ function(almanac_compat_test name)
 endfunction()
 
 almanac_compat_test(stored_files_test TIER slow TIMEOUT 900 LABELS compat static)
+almanac_program(almanac-stored-digest SOURCES stored_digest.cc DEPS almanac_raft_node almanac_store)
+almanac_compat_test(digests_test TIER quick TIMEOUT 240 LABELS compat ARGS $<TARGET_FILE:almanac-stored-digest>)
 almanac_compat_test(interfaces_test TIER quick TIMEOUT 240 LABELS compat)
-almanac_compat_test(rolling_upgrade_test TIER all TIMEOUT 240)
-almanac_sample(compat_rolling_upgrade_test TIER release ENVIRONMENT ALMANAC_RELEASES=sample)
-almanac_compat_test(old_programs_test TIER all TIMEOUT 900)
-almanac_sample(compat_old_programs_test TIER release ENVIRONMENT ALMANAC_RELEASES=sample)
+almanac_compat_test(rolling_upgrade_test TIER release TIMEOUT 240)
+almanac_compat_test(old_programs_test TIER release TIMEOUT 240)
 if(TARGET almanac-fake-data-node)
-  almanac_compat_test(outputs_test TIER all TIMEOUT 1200 ARGS $<TARGET_FILE:almanac-fake-data-node>)
-  almanac_sample(compat_outputs_test TIER release ENVIRONMENT ALMANAC_RELEASES=sample)
+  almanac_compat_test(outputs_test TIER release TIMEOUT 600 ARGS $<TARGET_FILE:almanac-fake-data-node>)
 endif()
 if(NOT ALMANAC_SANITIZE)
   almanac_compat_test(client_program_test TIER slow TIMEOUT 240 LABELS compat ENVIRONMENT CXX=${CMAKE_CXX_COMPILER}

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Programs written for the releases build against the installed library, run, and read the releases' saved files."""
+"""Programs written for the last release build against the installed library, run, and read every release's files."""
 import os
 import tempfile
 import unittest

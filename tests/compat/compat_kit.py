@@ -6,6 +6,7 @@ import os
 import shlex
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -47,6 +48,15 @@ def unpack(release, name, parent):
     return Path(parent, name)
 
 
+def stored_digests(release):
+    """The last index and the state's digest of each server's directory that the release wrote."""
+    with tempfile.TemporaryDirectory() as folder:
+        for archive in fixture(release, "").glob("*.tar.xz"):
+            run("tar", "--no-same-owner", "-xJf", archive, "-C", folder)
+        return {str(path.relative_to(folder)): run(program("almanac-stored-digest"), path).decode().strip()
+                for path in sorted(log.parents[1] for log in Path(folder).rglob("raft/log"))}
+
+
 def identity_in(folder):
     return json.loads(Path(folder, "node.json").read_text("utf-8"))
 
@@ -64,7 +74,7 @@ def stored_absences(node):
     def values(message, number):
         return [value for found, _, value in wire.fields_of(message) if found == number]
     before = snapshots()
-    node.execute(wire.encode_command(wire.command("UpdateUser", Name="nobody", Hash="f" * 70000)))
+    node.execute(wire.encode_command(wire.command("DropUser", Name="f" * 70000)))
     pc.wait_for("a snapshot", lambda: snapshots() != before)
     file, state = snapshots()[-1].read_bytes(), b""
     at = int.from_bytes(file[12:16], "little")

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The routes, commands, flags and configuration keys of the releases still exist. Each check has a control that
-shows how a missing one is reported."""
+"""The routes, commands, flags and configuration keys of the last release still exist. Each check has a control
+that shows how a missing one is reported."""
 import subprocess
 import tempfile
 import unittest
@@ -31,7 +31,7 @@ def has_route(address, route):
 
 
 class InterfacesTest(unittest.TestCase):
-    release = released.FIRST
+    release = released.LAST
 
     def setUp(self):
         self.recorded = recorded(self.release, "interfaces.json")
@@ -67,46 +67,6 @@ class InterfacesTest(unittest.TestCase):
             control.write("[meta]\nno-such-key = 1\n")
             control.flush()
             self.assertIn("unknown", output_of("influxd-ctl", "check-config", control.name)[1])
-
-
-class InterfacesOfLevel4Test(InterfacesTest):
-    release = released.LEVEL_4
-
-
-class InterfacesOfLevel5Test(InterfacesTest):
-    release = released.LEVEL_5
-
-
-class InterfacesOfLevel6Test(InterfacesTest):
-    release = released.LEVEL_6
-
-
-class InterfacesOfLevel7Test(InterfacesTest):
-    release = released.LEVEL_7
-
-
-class InterfacesOfLevel8Test(InterfacesTest):
-    release = released.LEVEL_8
-
-
-class InterfacesOfLevel9Test(InterfacesTest):
-    release = released.LEVEL_9
-
-
-class InterfacesOfLevel10Test(InterfacesTest):
-    release = released.LEVEL_10
-
-
-class InterfacesOfLevel11Test(InterfacesTest):
-    release = released.LEVEL_11
-
-
-class InterfacesOfVersion09Test(InterfacesTest):
-    release = released.VERSION_0_9
-
-
-class InterfacesOfLevel12Test(InterfacesTest):
-    release = released.LEVEL_12
 
 
 if __name__ == "__main__":

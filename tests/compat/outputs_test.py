@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Scripts that parse the JSON, read the metrics or test the exit statuses of a release keep working.
+"""Scripts that parse the JSON, read the metrics or test the exit statuses of the last release keep working.
 
-The data nodes are real if ALMANAC_DATA_NODE is set. Without them, the jobs of 9e6d65a are only planned.
+The data nodes are real if ALMANAC_DATA_NODE is set.
 """
 import json
 import unittest
@@ -29,49 +29,15 @@ def with_json(offered):
     return (commands | routes) - {f"{kind} {path}" for kind, paths in WITHOUT_JSON.items() for path in paths.split()}
 
 
-class ReleasesTest(unittest.TestCase):
+class LastReleaseTest(unittest.TestCase):
     maxDiff = None
 
-    def compare(self, release):
-        old = survey.take(release, released.programs(release))
-        new = survey.take(release, harness.BIN)
+    def test_outputs_keep_their_shapes(self):
+        old = survey.take(released.programs(released.LAST))
+        new = survey.take(harness.BIN)
         self.assertEqual(shapes.breaks(old.shapes, new.shapes), [])
-        if old.can_run_jobs:
-            self.assertEqual(with_json(old.offered) - old.covered, set() if IS_ISOLATED else {"join", "leave"})
-        print(f"{release}: {len(old.shapes)} outputs with {sum(map(len, old.shapes.values()))} keys and statuses")
-
-    def test_first_release(self):
-        self.compare(released.FIRST)
-
-    def test_level_4(self):
-        self.compare(released.LEVEL_4)
-
-    def test_level_5(self):
-        self.compare(released.LEVEL_5)
-
-    def test_level_6(self):
-        self.compare(released.LEVEL_6)
-
-    def test_level_7(self):
-        self.compare(released.LEVEL_7)
-
-    def test_level_8(self):
-        self.compare(released.LEVEL_8)
-
-    def test_level_9(self):
-        self.compare(released.LEVEL_9)
-
-    def test_level_10(self):
-        self.compare(released.LEVEL_10)
-
-    def test_level_11(self):
-        self.compare(released.LEVEL_11)
-
-    def test_version_0_9(self):
-        self.compare(released.VERSION_0_9)
-
-    def test_level_12(self):
-        self.compare(released.LEVEL_12)
+        self.assertEqual(with_json(old.offered) - old.covered, set() if IS_ISOLATED else {"join", "leave"})
+        print(f"{len(old.shapes)} outputs with {sum(map(len, old.shapes.values()))} keys and statuses")
 
 
 class ShapesTest(unittest.TestCase):

@@ -3,19 +3,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """record.py COMMIT: makes the fixtures in tests/compat/releases/COMMIT with that release's programs and library.
 
-Run `scripts/build_released COMMIT` first. Needs root, faketime and strace, and ALMANAC_DATA_NODE for a release with
-shard jobs. The fixtures stand for files that users have, so never record them again to make a test pass.
+Run `scripts/build_released COMMIT` first. Needs root, strace and ALMANAC_DATA_NODE.
+The fixtures stand for files that users have, so never record them again to make a test pass.
 """
 import json
 import shutil
 import subprocess
 import sys
 import tarfile
-import time
 from pathlib import Path
 
-from compat_kit import (RELEASES, SETTINGS, call_every_function, compile_client, fixture, harness, identity_in, pc,
-                        program, released, run, wait_ready, write_journal)
+from compat_kit import (SETTINGS, call_every_function, compile_client, fixture, harness, identity_in, pc, program,
+                        released, run, stored_digests, write_journal)
 import command_ids
 import offered
 import record_absences
@@ -30,7 +29,6 @@ import s3_server
 import wire
 
 HOST = record_jobs.HOST
-FAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
 HOUR = 3600 * 10**9
 DAY = 24 * HOUR
 
@@ -41,7 +39,6 @@ class Recorder:
     def __init__(self, cluster):
         self.cluster = cluster
         self.node = self.new_node("server")
-        self.clock = Path(cluster.root, "clock")
         self.commands = []   # Those with an id, and their responses.
         self.client = command_ids.new_client()
 
@@ -96,32 +93,8 @@ class Recorder:
 
     def take_snapshot(self):
         before = self.snapshots()
-        self.send(wire.encode_command(wire.command("UpdateUser", Name="nobody", Hash="f" * 70000)))
+        self.send(wire.encode_command(wire.command("DropUser", Name="f" * 70000)))
         pc.wait_for("a snapshot", lambda: self.snapshots() != before)
-
-    def write_entry_of_version_2(self):
-        """Such an entry names data nodes that were silent for an hour. Two steps keep the client's session alive."""
-        self.clock.write_text("+0\n")
-        self.node.kill()
-        self.node.environment = {"LD_PRELOAD": str(FAKETIME), "FAKETIME_TIMESTAMP_FILE": str(self.clock),
-                                 "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "0"}
-        wait_ready(self.node.start())
-        time.sleep(6)   # The server notes the data nodes.
-        for minutes in (40, 80):
-            self.clock.with_suffix(".new").write_text(f"+{60 * minutes}\n")
-            self.clock.with_suffix(".new").replace(self.clock)
-            self.execute_with_id(f"after-{minutes}-minutes")
-        heard = harness.state_of(self.node)["DataNodes"][:2]
-        for node in heard:
-            announcement = json.dumps({"tcpAddr": node["TCPAddr"], "nodeType": "data"})
-            pc.request(self.node.http, "POST", "/announce", announcement)
-        self.execute("CreateShardGroup", Database="in_log", Policy="days", Timestamp=9 * DAY)
-        group = harness.state_of(self.node)["Databases"][-1]["RetentionPolicies"][1]["ShardGroups"][-1]
-        owners = {owner for shard in group["Shards"] for owner in shard["Owners"]}
-        assert owners == {node["ID"] for node in heard}, group
-        self.node.kill()
-        self.node.environment = {}
-        wait_ready(self.node.start())
 
 
 def record_files(release, cluster, client, out):
@@ -134,8 +107,6 @@ def record_files(release, cluster, client, out):
     recorder.add_and_remove_member("guest2")   # A join takes a snapshot too.
     snapshots = recorder.snapshots()
     recorder.fill("in_log", 2)
-    if release == released.FIRST:   # One fixture has this entry; 9e6d65a does not start with these faketime settings.
-        recorder.write_entry_of_version_2()
     assert recorder.snapshots() == snapshots, "the second half must be in the log only"
     run(client, "saved", out / "client", node.http)
     run(program("influxd-ctl"), "-bind", node.http, "backup", "-strategy", "only-meta", out / "backup")
@@ -175,28 +146,17 @@ def main():
         client = compile_client("released_client", released.prefix(release), cluster.root)
         call_every_function(client)
         record_files(release, cluster, client, out)
-        if release != released.FIRST:
-            delta_client = compile_client("delta_client", released.prefix(release), cluster.root)
-            write_journal(delta_client, out / "client_journal")
-            write_json(release, "responses.json", record_jobs.record(release, out))
-        if release not in (released.FIRST, released.LEVEL_4, released.LEVEL_5):
-            write_json(release, "notes.json", record_notes.record(out))
-        if release not in (released.FIRST, released.LEVEL_4, released.LEVEL_5, released.LEVEL_6):
-            write_json(release, "disks.json", record_disks.record(out))
-        if release not in (released.FIRST, released.LEVEL_4, released.LEVEL_5, released.LEVEL_6, released.LEVEL_7):
-            write_json(release, "moves.json", record_moves.record(out))
-        if release not in RELEASES[:RELEASES.index(released.LEVEL_9)]:
-            write_json(release, "runners.json", record_runners.record(out))
-        if release not in RELEASES[:RELEASES.index(released.LEVEL_10)]:
-            write_json(release, "turns.json", record_turns.record(out))
-        if release not in RELEASES[:RELEASES.index(released.LEVEL_11)]:
-            write_json(release, "doubts.json", record_doubts.record(out))
-        if release not in RELEASES[:RELEASES.index(released.LEVEL_12)]:
-            write_json(release, "absences.json", record_absences.record(out))
+        write_journal(compile_client("delta_client", released.prefix(release), cluster.root), out / "client_journal")
+        write_json(release, "responses.json", record_jobs.record(out))
+        for name, module in (("notes", record_notes), ("disks", record_disks), ("moves", record_moves),
+                             ("runners", record_runners), ("turns", record_turns), ("doubts", record_doubts),
+                             ("absences", record_absences)):
+            write_json(release, f"{name}.json", module.record(out))
         with tarfile.open(fixture(release, "files.tar.xz"), "w:xz") as archive:
             for folder in sorted(out.iterdir()):
                 archive.add(folder, folder.name)
     record_interfaces(release)
+    write_json(release, "digests.json", stored_digests(release))
 
 
 if __name__ == "__main__":

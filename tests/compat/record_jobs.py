@@ -7,7 +7,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from compat_kit import HERE, SETTINGS, pc, released
+from compat_kit import HERE, SETTINGS, pc
 import access_kit
 import data_node
 import wire
@@ -101,39 +101,36 @@ class JobRecorder(job_kit.JobCase):
     def take_snapshot(self):
         """Returns the files of the snapshots afterwards."""
         before = self.snapshots()
-        self.server.execute(wire.encode_command(wire.command("UpdateUser", Name="nobody", Hash="f" * 70000)))
+        self.server.execute(wire.encode_command(wire.command("DropUser", Name="f" * 70000)))
         pc.wait_for("a snapshot", lambda: self.snapshots() != before)
         return self.snapshots()
 
-    def responses(self, has_level_5):
+    def responses(self):
         """What GET returns of the stored state. The rest of a response depends on the running data nodes."""
         get = self.server.get_json
         jobs = {f"/jobs?id={job['id']}": get(f"/jobs?id={job['id']}") for job in get("/jobs")["jobs"]}
         events = get("/events?limit=1000")["events"]
         nodes = [{key: node[key] for key in ("id", "tcpAddr", "labels")} for node in get(NODES)["nodes"]]
-        restores = {f"/restores?id={number}": get(f"/restores?id={number}") for number in (1, 2) if has_level_5}
+        restores = {f"/restores?id={number}": get(f"/restores?id={number}") for number in (1, 2)}
         return {"access": {"/user": get("/user"), "/role": get("/role")},
                 "labels": {NODES: {"nodes": nodes}},
                 "history": {**jobs, **restores, f"/events?limit={len(events)}": {"events": events}}}
 
 
-def record(release, out):
+def record(out):
     """Writes out/jobs and out/jobs_backup, and returns the responses by kind and target."""
-    has_level_5 = release != released.LEVEL_4
     with operator_kit.Cluster(1, {"move-grace": "2s", "zone-label": "in_log", "verify-interval": "36s"}) as cluster:
         recorder = JobRecorder(cluster)
         recorder.fill("in_snapshot", 1)
-        if has_level_5:
-            recorder.fill_level_5("in_snapshot")
-            recorder.set_running(False)
+        recorder.fill_level_5("in_snapshot")
+        recorder.set_running(False)
         snapshots = recorder.take_snapshot()
-        if has_level_5:
-            recorder.set_running(True)
-            recorder.fill_level_5("in_log")
+        recorder.set_running(True)
+        recorder.fill_level_5("in_log")
         recorder.fill("in_log", 4)
         assert recorder.snapshots() == snapshots, "the second half must be in the log only"
         cluster.must("backup", "-strategy", "only-meta", str(out / "jobs_backup"))
-        responses = recorder.responses(has_level_5)
+        responses = recorder.responses()
         recorder.server.kill()
         shutil.copytree(recorder.server.dir, out / "jobs")
     return responses

@@ -1,16 +1,16 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Three servers of a release are replaced one at a time while clients write. No acknowledged write is lost."""
+"""Three servers of the last release are replaced one at a time while clients write. No acknowledged write is lost."""
 import os
 import unittest
 from pathlib import Path
 
-from compat_kit import RELEASES, harness, pc, released, wait_ready
+from compat_kit import harness, pc, released, wait_ready
 import wire
 
 #: A command that is logged and then rejected: the log grows and the state does not.
-FILLER = wire.encode_command(wire.command("UpdateUser", Name="nobody", Hash="f" * 100000))
+FILLER = wire.encode_command(wire.command("DropUser", Name="f" * 100000))
 
 
 class RollingUpgradeTest(unittest.TestCase):
@@ -35,14 +35,9 @@ class RollingUpgradeTest(unittest.TestCase):
         pc.wait_for("the leader takes two snapshots", is_compacted, 60)
 
     def test_upgrade_under_writes(self):
-        for release in RELEASES:
-            with self.subTest(release):
-                self.upgrade(released.programs(release))
-
-    def upgrade(self, programs):
         with harness.Cluster(3, settings={"snapshot-log-bytes": 65536}) as cluster:
             for part in (cluster, *cluster.nodes):
-                part.bin_dir = programs
+                part.bin_dir = released.programs(released.LAST)
             cluster.form()
             with harness.Writers(cluster.nodes) as writers:
                 writers.wait_progress()

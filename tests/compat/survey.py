@@ -47,18 +47,16 @@ def isolate():
 
 
 class Survey:
-    """Runs the steps that `release` offers. A step is named by its phase and its command or request, in which {a} and
+    """Runs the last release's steps. A step is named by its phase and its command or request, in which {a} and
     the like stand for addresses, paths and ids."""
 
-    def __init__(self, cluster, release):
-        self.cluster, self.server, self.release = cluster, cluster.nodes[0], release
-        self.offered = offered.by(release)
+    def __init__(self, cluster):
+        self.cluster, self.server = cluster, cluster.nodes[0]
+        self.offered = offered.by(released.LAST)
         self.names = {"root": cluster.root, "job": 1}
         self.phase, self.shapes = "", {}
         #: The commands and routes that succeeded with JSON.
         self.covered = set()
-        self.has_jobs = release != released.FIRST
-        self.can_run_jobs = release != released.LEVEL_4 or scenario.REAL is not None
 
     def note(self, step, subject, is_success, shape):
         assert f"{self.phase}: {step}" not in self.shapes, step
@@ -129,19 +127,17 @@ class Survey:
         wait_ready(self.server.start())
         self.wait_announced()
 
-        # In every release, a node's last contact and sizes are null until this server has listed its shards.
+        # A node's last contact and sizes are null until this server has listed its shards.
         def are_listed():
             nodes = self.server.get_json("/data-nodes?refresh=true")["nodes"]
             return all(node["last-contact"] and node["state"] == "up" and not node["problem"] for node in nodes)
         pc.wait_for("the server has listed every data node", are_listed, 30, 0.2)
 
     def read(self):
-        if self.release not in (released.FIRST, released.LEVEL_4, released.LEVEL_5):
-            pc.wait_for("the leader's first round of verification has ended",
-                        lambda: "verification_backlog" in self.server.get_json("/cluster-status?refresh=false"), 60, 1)
-        if self.has_jobs:
-            column = self.server.get_json("/shard-map?database=db&policy=rp")["columns"][0]
-            self.names.update(first=column["first"], owner=min(column["cells"]))
+        pc.wait_for("the leader's first round of verification has ended",
+                    lambda: "verification_backlog" in self.server.get_json("/cluster-status?refresh=false"), 60, 1)
+        column = self.server.get_json("/shard-map?database=db&policy=rp")["columns"][0]
+        self.names.update(first=column["first"], owner=min(column["cells"]))
         self.request("GET", *READING_ROUTES)
         self.request("GET", "/show", "/ui/api?view=health", port="admin")
         self.ctl(*READING_COMMANDS)
@@ -175,9 +171,8 @@ class Survey:
                  "role create spare", "role grant readers ReadData Monitor -cluster-wide",
                  "role revoke readers Monitor -cluster-wide", "role add-users readers ann bob",
                  "role remove-users readers bob", "role show readers", "role delete spare", "user delete bob")
-        if self.has_jobs:   # The first release had these routes without their effect.
-            for kind in ("user", "role"):
-                self.request("POST", f"/{kind}", body=json.dumps({"action": "delete", kind: {"name": "nobody"}}))
+        for kind in ("user", "role"):
+            self.request("POST", f"/{kind}", body=json.dumps({"action": "delete", kind: {"name": "nobody"}}))
 
     def plans(self):
         self.wait_announced()
@@ -201,18 +196,15 @@ class Survey:
                      "/maintenance?action=start&node={a}&dry-run=true", "/maintenance?action=start&node=1")
 
     def jobs(self):
-        if self.can_run_jobs:
-            self.ctl(f"move-shard {WAIT} {{a}} {{c}} 1", "copy-shard {a} {c} 2", "remove-shard {c} 2", "entropy show",
-                     f"entropy repair {WAIT} 1", "jobs cancel 1", f"drain {WAIT} {{c}}", "drain -cancel {c}",
-                     f"heal {WAIT}", "copy-shard {a} {c} 99")
+        self.ctl(f"move-shard {WAIT} {{a}} {{c}} 1", "copy-shard {a} {c} 2", "remove-shard {c} 2", "entropy show",
+                 f"entropy repair {WAIT} 1", "jobs cancel 1", f"drain {WAIT} {{c}}", "drain -cancel {c}",
+                 f"heal {WAIT}", "copy-shard {a} {c} 99")
         self.read()
 
     def backups(self):
         self.ctl("backup -strategy only-meta {root}/meta")
         self.names["file"], = Path(self.cluster.root, "meta").glob("*.meta")
         self.ctl("restore -meta-only-overwrite-force -dry-run {file}", "restore -meta-only-overwrite-force -y {file}")
-        if self.release in (released.FIRST, released.LEVEL_4):
-            return
         self.ctl("backup {root}/all", "backup -verify {root}/all", "backup -keep 1 {root}/all",
                  "restore -list {root}/all", "restore -dry-run -db db -newdb copy {root}/all", "restore -y {root}/all",
                  "restore -y -db db -newdb copy {root}/all")
@@ -229,16 +221,13 @@ class Survey:
         self.ctl("restore -y -abort 2", "restore -y -abort 3")
 
     def strays(self):
-        if "strays" in self.offered["influxd-ctl"]:
-            for shard in (3, 4):
-                self.cluster.data[2].write_shard("db", shard, job_kit.lines([100], shard - 1))
-            self.request("GET", "/strays")
-            self.request("POST", "/strays/merge?node={c}&dry-run=true", "/strays/delete?node={c}&dry-run=true")
-            self.ctl("strays", f"strays merge {WAIT} {{c}} 3", f"strays delete {WAIT} {{c}} 4")
+        for shard in (3, 4):
+            self.cluster.data[2].write_shard("db", shard, job_kit.lines([100], shard - 1))
+        self.request("GET", "/strays")
+        self.request("POST", "/strays/merge?node={c}&dry-run=true", "/strays/delete?node={c}&dry-run=true")
+        self.ctl("strays", f"strays merge {WAIT} {{c}} 3", f"strays delete {WAIT} {{c}} 4")
 
     def lost_shard(self):
-        if "give-up-shards" not in self.offered["influxd-ctl"]:
-            return
         self.cluster.create_database("lost", 1)
         self.cluster.data[0].write("lost", job_kit.lines(range(100)))
         shard, (owner,) = next(item for item in self.cluster.shards("lost").items() if item[0] in item[1][0].shards())
@@ -254,8 +243,6 @@ class Survey:
 
     def running_job(self):
         """A long grace keeps a move running, and a low rate a repair."""
-        if not (self.has_jobs and self.can_run_jobs):
-            return
         usual = self.server.environment
         self.restart({**usual, "INFLUXDB_SHARDS_MOVE_GRACE": "1h", "INFLUXDB_SHARDS_MERGE_READ_RATE": "10000"})
         job = self.names["job"] = json.loads(self.ctl("move-shard -y {a} {c} 3"))["job"]
@@ -271,20 +258,18 @@ class Survey:
                      "/kill-copy-shard?src={a}&dest={c}&shard=3&dry-run=true",
                      "/entropy/kill-repair?shard=4&dry-run=true")
         self.ctl("jobs pause {job}", "jobs resume {job}", "entropy kill-repair -y 4", "kill-copy-shard -y {a} {c} 3")
-        # Since 0.2.0, undoing a move also takes a grace. The next phases need the same state in every release.
+        # Undoing a move also takes a grace. The next phases need the same state in both versions.
         self.restart(usual)
         pc.wait_for("the jobs end",
                     lambda: all(job["finished"] for job in self.server.get_json("/jobs")["jobs"]), 80, 0.2)
 
     def node_down(self):
-        if "GET /workload" in self.offered["meta routes"]:
-            # Rates need two readings since the server's start, in every release.
-            pc.wait_for("the server has rates", lambda: all(
-                node["samples"] for node in self.server.get_json("/workload")["data_nodes"]), 90, 1)
+        # Rates need two readings since the server's start.
+        pc.wait_for("the server has rates", lambda: all(
+            node["samples"] for node in self.server.get_json("/workload")["data_nodes"]), 90, 1)
         lost = self.cluster.data[1]
         lost.kill()
-        if self.has_jobs:
-            self.cluster.wait_down(lost)
+        self.cluster.wait_down(lost)
         self.read()
         for name in "de":
             self.new_data(name)
@@ -326,8 +311,6 @@ class Survey:
 
     def rebuild(self):
         """A new cluster takes the place of the stopped one."""
-        if "-cluster" not in self.offered["influxd-ctl"].get("restore", ()):
-            return
         with operator_kit.Cluster(1) as cluster:
             cluster.nodes[0].bin_dir = self.cluster.bin_dir
             cluster.form().join_data(2, operator_kit.QUICK)
@@ -336,13 +319,13 @@ class Survey:
             cluster.wait_for_count("db", 400)
 
 
-def take(release, programs):
-    """Runs the steps of `release` with these programs."""
+def take(programs):
+    """Runs the steps with these programs."""
     with operator_kit.Cluster(1) as cluster:
         for part in (cluster, *cluster.nodes):
             part.bin_dir = programs
         cluster.nodes[0].settings = {"lease-duration": "1h"}
-        survey = Survey(cluster, release)
+        survey = Survey(cluster)
         for phase in (survey.setup, survey.access, survey.plans, survey.placement_and_maintenance, survey.jobs,
                       survey.backups, survey.strays, survey.lost_shard, survey.running_job, survey.node_down,
                       survey.servers, survey.local_nodes, survey.no_server, survey.rebuild):

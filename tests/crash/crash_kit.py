@@ -34,7 +34,7 @@ MINUTES = None
 
 def filler(size):
     """A command that is ordered, logged and rejected: the log grows, the state doesn't."""
-    return wire.encode_command(wire.command("UpdateUser", Name="nobody", Hash="f" * size))
+    return wire.encode_command(wire.command("DropUser", Name="f" * size))
 
 
 class Client:

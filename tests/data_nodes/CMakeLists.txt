@@ -218,12 +218,10 @@ almanac_scenario(matrix_test TIMEOUT 1800 REAL all PROCESSORS 1 ARGS --minutes 1
 almanac_sample(real_nodes_matrix_test TIER release ARGS --minutes 0 --sample 40 --seed ${ALMANAC_SAMPLE_SEED})
 
 # upgrades/
-almanac_scenario(old_buckets_test TIMEOUT 240 FAKE all REAL all)
-almanac_sample(real_nodes_old_buckets_test TIER release ENVIRONMENT ALMANAC_RELEASES=sample)
-almanac_scenario(old_tools_test TIMEOUT 600 FAKE all REAL all)
-almanac_sample(real_nodes_old_tools_test TIER release ENVIRONMENT ALMANAC_RELEASES=sample)
-almanac_scenario(upgrade_test TIMEOUT 1500 FAKE all REAL all)
-almanac_sample(real_nodes_upgrade_test TIER release ENVIRONMENT ALMANAC_RELEASES=sample)
+almanac_scenario(old_buckets_test TIMEOUT 240 FAKE all REAL release)
+almanac_scenario(old_tools_test TIMEOUT 240 FAKE all REAL release)
+almanac_scenario(stop_all_test TIMEOUT 400 FAKE slow REAL release)
+almanac_scenario(upgrade_test TIMEOUT 900 FAKE all REAL release)
 
 # Scenarios behind gateways. They are skipped without nft, or without the right to create a network namespace.
 almanac_scenario(gateways_test TIMEOUT 240 FAKE quick LABELS static ARGS Reads --gateways)

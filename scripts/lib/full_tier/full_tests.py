@@ -18,7 +18,7 @@ LINT_SLICES = 4
 #: The checks that are shell commands instead of ctest's tests. Only `static` belongs to the release check.
 COMMANDS = {
     "static": ': "${ALMANAC_DATA_NODE:?}" "${ALMANAC_PACKAGES:?}" && ./dev setup test-all && ./dev build release && '
-              "scripts/build_released $DEV_RELEASES && ./dev release && tests/static/run",
+              "scripts/build_released && ./dev release && tests/static/run",
     "includes": "./dev setup lint && scripts/lint_includes",
     **{f"lint-{number}": f"ALMANAC_LINT_SLICE={number}/{LINT_SLICES} ./dev lint --analyzer"
        for number in range(1, LINT_SLICES + 1)},

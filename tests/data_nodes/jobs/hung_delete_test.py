@@ -3,8 +3,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A DELETE that hangs on one replica, and the advice of docs/data_nodes.md on how to find and to avoid it."""
 import dataclasses
+import gzip
+import io
 import os
-import re
+import tarfile
 import time
 import unittest
 from pathlib import Path
@@ -46,8 +48,9 @@ def hangs(node, statement, database, seconds=8):
 
 def is_deadlocked(node):
     """The manual's check of the goroutines."""
-    _, profile = node.request("GET", "/debug/pprof/goroutine?debug=1")
-    return bool(re.search(rb"RWMutex\)\.Lock.*\n.*deleteSeriesRange", profile))
+    with tarfile.open(fileobj=io.BytesIO(node.request("GET", "/debug/pprof/all")[1])) as archive:
+        profile = gzip.decompress(archive.extractfile("profiles/goroutine.pb.gz").read())
+    return b"deleteSeriesRange" in profile and b"RWMutex).Lock" in profile
 
 
 def delete_notes(found):

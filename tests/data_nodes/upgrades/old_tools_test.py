@@ -1,7 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The influxd-ctl of each release with backups of points runs its main commands against today's servers, whose data
-nodes have marked disks. scripts/build_released builds the older programs."""
+"""The influxd-ctl of the last release, which scripts/build_released builds, works against today's servers."""
 import unittest
 from pathlib import Path
 
@@ -13,9 +12,7 @@ from scenario import harness, pc
 import released
 
 
-class ToolOfLevel5(unittest.TestCase):
-    release = released.LEVEL_5
-
+class LastTool(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(kit.Cluster(3, {"move-grace": "1s"})).form()
         self.cluster.join_data(3, kit.QUICK)
@@ -23,7 +20,7 @@ class ToolOfLevel5(unittest.TestCase):
         restore_kit.fill(self.cluster, "db")
         pc.wait_for("every disk is marked", lambda: all(node.markers() for node in self.cluster.data), 30)
         self.expected = restore_kit.values_of(self.cluster, "db")
-        self.cluster.bin_dir = released.programs(self.release)
+        self.cluster.bin_dir = released.programs(released.LAST)
 
     def test_it_restores_the_points_and_the_metadata_of_its_own_backup(self):
         directory = restore_kit.back_up(self.cluster)
@@ -51,38 +48,6 @@ class ToolOfLevel5(unittest.TestCase):
         self.cluster.must("remove-data", leaving.tcp)
         self.assertEqual(len(self.cluster.metadata()["DataNodes"]), 2)
         self.assertEqual(restore_kit.values_of(self.cluster, "db"), self.expected)
-
-
-class ToolOfLevel6(ToolOfLevel5):
-    release = released.LEVEL_6
-
-
-class ToolOfLevel7(ToolOfLevel5):
-    release = released.LEVEL_7
-
-
-class ToolOfLevel8(ToolOfLevel5):
-    release = released.LEVEL_8
-
-
-class ToolOfLevel9(ToolOfLevel5):
-    release = released.LEVEL_9
-
-
-class ToolOfLevel10(ToolOfLevel5):
-    release = released.LEVEL_10
-
-
-class ToolOfLevel11(ToolOfLevel5):
-    release = released.LEVEL_11
-
-
-class ToolOfVersion09(ToolOfLevel5):
-    release = released.VERSION_0_9
-
-
-class ToolOfLevel12(ToolOfLevel5):
-    release = released.LEVEL_12
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Shard jobs, restores and copy-shard across an upgrade. scripts/build_released builds the older programs."""
+"""Shard jobs and restores across an upgrade from the last release, which scripts/build_released builds."""
 import json
 import os
 import shutil
@@ -17,14 +17,18 @@ from status_kit import codes, wait_status
 
 import released
 
+#: The feature level of the last release.
+LEVEL = 12
+STEPS = ("copy", "catch-up", "retire")
+
 
 class UpgradeCase(job_kit.JobCase):
-    def begin_with(self, release, size):
+    def begin_with(self, size):
         """Older servers, a source with the points 0 to 999, and an empty destination."""
         self.doCleanups()
         self.cluster = self.enterContext(kit.Cluster(size, {"move-grace": "2s", **job_kit.SWEEPING}))
         for server in self.cluster.nodes:
-            server.bin_dir = released.programs(release)
+            server.bin_dir = released.programs(released.LAST)
         (source,) = self.cluster.form().join_data(1, kit.QUICK)
         self.cluster.create_database(DATABASE, 1, shard_duration="5200w")   # One shard takes all points.
         source.write(DATABASE, lines(range(1000)))
@@ -41,13 +45,7 @@ class UpgradeCase(job_kit.JobCase):
                     or self.cluster.ctl("transfer-leader", server.http).returncode == 0, 30)
 
 
-class MovesOfLevel4(UpgradeCase):
-    release, level = released.LEVEL_4, 4
-
-    def steps(self):
-        """With the fake, a leader of level 4 gets no further than the copy."""
-        return ("copy", "catch-up", "retire") if scenario.REAL or self.level > 4 else ("copy",)
-
+class Moves(UpgradeCase):
     def reach(self, job, step):
         if step == "copy":
             self.wait_job(job, "has begun", lambda state: state["tasks"][0]["step"] != "queued")
@@ -61,10 +59,10 @@ class MovesOfLevel4(UpgradeCase):
         print(f"{len(load.acknowledged)} acknowledged points, none lost")
 
     def test_a_rolling_upgrade_in_the_middle_of_a_move(self):
-        """In the manual's order, the leader last. The feature level rises during the move."""
-        for step in self.steps():
+        """In the manual's order, the leader last."""
+        for step in STEPS:
             with self.subTest(step):
-                source, destination = self.begin_with(self.release, 3)
+                source, destination = self.begin_with(3)
                 leader = self.cluster.leader()
                 first, second = (server for server in self.cluster.nodes if server is not leader)
                 with shard_load.Load([source, destination], DATABASE) as load:
@@ -85,9 +83,9 @@ class MovesOfLevel4(UpgradeCase):
 
     def test_a_mixed_cluster_finishes_a_move(self):
         """An upgraded leader works at the old level, and the old followers reach the same digests."""
-        for step in self.steps():
+        for step in STEPS:
             with self.subTest(step):
-                source, destination = self.begin_with(self.release, 3)
+                source, destination = self.begin_with(3)
                 upgraded = next(server for server in self.cluster.nodes if server is not self.cluster.leader())
                 self.upgrade(upgraded)
                 with shard_load.Load([source, destination], DATABASE) as load:
@@ -97,13 +95,13 @@ class MovesOfLevel4(UpgradeCase):
                     self.assertFalse(self.job(job)["finished"])
                     self.assert_ends(job)
                     load.wait_for(200)
-                self.assertEqual(upgraded.state()["feature_level"], self.level)
+                self.assertEqual(upgraded.state()["feature_level"], LEVEL)
                 self.assert_all_points_moved(destination, load)
 
     def test_a_move_that_the_older_release_began_is_finished(self):
-        for step in self.steps():
+        for step in STEPS:
             with self.subTest(step):
-                source, destination = self.begin_with(self.release, 1)
+                source, destination = self.begin_with(1)
                 source.write(DATABASE, job_kit.bulk())
                 job = self.start_move(source, destination)
                 self.reach(job, step)
@@ -114,48 +112,11 @@ class MovesOfLevel4(UpgradeCase):
                 self.assert_only_on([destination], range(1100))
 
 
-class MovesOfLevel5(MovesOfLevel4):
-    release, level = released.LEVEL_5, 5
-
-
-class MovesOfLevel6(MovesOfLevel4):
-    release, level = released.LEVEL_6, 6
-
-
-class MovesOfLevel7(MovesOfLevel4):
-    release, level = released.LEVEL_7, 7
-
-
-class MovesOfLevel8(MovesOfLevel4):
-    release, level = released.LEVEL_8, 8
-
-
-class MovesOfLevel9(MovesOfLevel4):
-    release, level = released.LEVEL_9, 9
-
-
-class MovesOfLevel10(MovesOfLevel4):
-    release, level = released.LEVEL_10, 10
-
-
-class MovesOfLevel11(MovesOfLevel4):
-    release, level = released.LEVEL_11, 11
-
-
-class MovesOfVersion09(MovesOfLevel4):
-    release, level = released.VERSION_0_9, 11
-
-
-class MovesOfLevel12(MovesOfLevel4):
-    release, level = released.LEVEL_12, 12
-
-
 class Rebalances(UpgradeCase):
     def test_a_rolling_upgrade_in_the_middle_of_a_rebalance(self):
-        """The old job ends shard by shard. The next one moves the databases as a whole."""
         self.cluster = self.enterContext(kit.Cluster(3, {"move-grace": "3s"}))
         for server in self.cluster.nodes:
-            server.bin_dir = released.programs(released.LEVEL_7)
+            server.bin_dir = released.programs(released.LAST)
         self.cluster.form().must("placement", "together")
         (source,) = self.cluster.join_data(1, kit.QUICK)
         names = (DATABASE, "other")
@@ -192,13 +153,13 @@ class Rebalances(UpgradeCase):
 
 
 class DatabaseMoves(UpgradeCase):
-    """The servers of 0.5.0 begin to move a database of four shards as a whole, under writes."""
+    """The older servers begin to move a database of four shards as a whole, under writes."""
 
     def move_across(self, step, upgrade):
         self.doCleanups()
         self.cluster = self.enterContext(kit.Cluster(3, {"move-grace": "3s"}))
         for server in self.cluster.nodes:
-            server.bin_dir = released.programs(released.LEVEL_8)
+            server.bin_dir = released.programs(released.LAST)
         self.cluster.form().must("placement", "together")
         (source,) = self.cluster.join_data(1, kit.QUICK)
         self.cluster.create_database(DATABASE, 1)
@@ -231,8 +192,9 @@ class DatabaseMoves(UpgradeCase):
             for server in servers:
                 self.upgrade(server)
                 self.cluster.wait_equal()
-            pc.wait_for("the feature level rises", lambda: servers[0].state()["feature_level"] > 8)
-        for step in ("copy", "catch-up", "retire"):
+            pc.wait_for("the feature level rises",
+                        lambda: servers[0].state()["feature_level"] == servers[0].supported_level())
+        for step in STEPS:
             with self.subTest(step):
                 self.move_across(step, upgrade_all)
 
@@ -241,16 +203,14 @@ class DatabaseMoves(UpgradeCase):
             self.upgrade(servers[0])
             self.lead(servers[0])
         self.move_across("copy", upgrade_one)
-        self.assertEqual(self.cluster.wait_equal()["feature_level"], 8)
+        self.assertEqual(self.cluster.wait_equal()["feature_level"], LEVEL)
 
 
 class Refills(UpgradeCase):
-    release = released.LEVEL_6
-
     def test_a_rolling_upgrade_in_the_middle_of_a_refill(self):
         self.cluster = self.enterContext(kit.Cluster(3, {"move-grace": "3s", "auto-refill": "true"}))
         for server in self.cluster.nodes:
-            server.bin_dir = released.programs(self.release)
+            server.bin_dir = released.programs(released.LAST)
         kept, emptied = self.cluster.begin(2)
         kept.write(DATABASE, [line for day in range(8) for line in lines(range(1000), day)], consistency="all")
         leader = self.cluster.leader()
@@ -265,44 +225,18 @@ class Refills(UpgradeCase):
         for shard in range(1, 9):
             self.assert_only_on([kept, emptied], shard=shard)
         self.cluster.let_the_leader_see()
-        self.assertEqual(len(self.cluster.leader().get_json("/jobs")["jobs"]), 1, "an unmarked disk is not a new one")
-
-
-class RefillsOfLevel8(Refills):
-    release = released.LEVEL_8
-
-
-class RefillsOfLevel9(Refills):
-    release = released.LEVEL_9
-
-
-class RefillsOfLevel10(Refills):
-    release = released.LEVEL_10
-
-
-class RefillsOfLevel11(Refills):
-    release = released.LEVEL_11
-
-
-class RefillsOfVersion09(Refills):
-    release = released.VERSION_0_9
-
-
-class RefillsOfLevel12(Refills):
-    release = released.LEVEL_12
+        self.assertEqual(len(self.cluster.leader().get_json("/jobs")["jobs"]), 1, "the refilled disk is not new again")
 
 
 class Restores(UpgradeCase):
     """The servers and the tool of the release make the backup, and begin the restore."""
 
-    release, level = released.LEVEL_5, 5
-
     def setUp(self):
         self.cluster = self.enterContext(kit.Cluster(3))
         for server in self.cluster.nodes:
-            server.bin_dir = released.programs(self.release)
+            server.bin_dir = released.programs(released.LAST)
         self.cluster.form().join_data(2, kit.QUICK)
-        self.cluster.bin_dir = released.programs(self.release)
+        self.cluster.bin_dir = released.programs(released.LAST)
         restore_kit.fill(self.cluster, DATABASE, days=5)
         self.expected = restore_kit.values_of(self.cluster, DATABASE)
         self.directory = restore_kit.back_up(self.cluster)
@@ -360,7 +294,7 @@ class Restores(UpgradeCase):
         self.upgrade(self.cluster.nodes[0])
         self.lead(self.cluster.nodes[0])
         self.assertEqual(resume("mixed"), 10)
-        self.assertEqual(self.cluster.wait_equal()["feature_level"], self.level)
+        self.assertEqual(self.cluster.wait_equal()["feature_level"], LEVEL)
         self.upgrade_all()
         self.assertEqual((resume("planned"), resume("loaded")), (0, 10))
         self.cluster.must("restore", "-y", "-abort", str(ids["abandoned"]))
@@ -368,37 +302,9 @@ class Restores(UpgradeCase):
         self.assert_restored("mixed", "planned", "loaded")
 
 
-class RestoresOfLevel6(Restores):
-    release, level = released.LEVEL_6, 6
-
-
-class RestoresOfLevel8(Restores):
-    release, level = released.LEVEL_8, 8
-
-
-class RestoresOfLevel9(Restores):
-    release, level = released.LEVEL_9, 9
-
-
-class RestoresOfLevel10(Restores):
-    release, level = released.LEVEL_10, 10
-
-
-class RestoresOfLevel11(Restores):
-    release, level = released.LEVEL_11, 11
-
-
-class RestoresOfVersion09(Restores):
-    release, level = released.VERSION_0_9, 11
-
-
-class RestoresOfLevel12(Restores):
-    release, level = released.LEVEL_12, 12
-
-
 class LostShards(UpgradeCase):
-    def test_a_loss_that_level_11_has_recorded_lasts_until_the_files_return(self):
-        source, _ = self.begin_with(released.LEVEL_11, 1)
+    def test_a_loss_that_the_older_release_has_recorded_lasts_until_the_files_return(self):
+        source, _ = self.begin_with(1)
         self.cluster.let_the_leader_see()
         self.cluster.wait_shard_noted(1)
         saved = {home: os.path.join(source.root, part + "-saved") for part in ("data", "wal")
@@ -415,8 +321,7 @@ class LostShards(UpgradeCase):
         self.assertEqual(numbers_on(source), list(range(1000)))
 
     def test_a_shard_that_the_older_release_noted_is_missed_after_the_upgrade(self):
-        """The disk has no marker yet, so only the older leader's note says that the shard had points."""
-        source, _ = self.begin_with(released.LEVEL_6, 1)
+        source, _ = self.begin_with(1)
         (server,) = self.cluster.nodes
         self.cluster.wait_shard_noted(1)
         server.kill()
@@ -427,18 +332,6 @@ class LostShards(UpgradeCase):
         found = wait_status(self.cluster, "the loss", lambda found: "shards-lost" in codes(found), 60)
         (lost,) = (reason for reason in found["reasons"] if reason["code"] == "shards-lost")
         self.assertIn("influxd-ctl give-up-shards 1", lost["commands"])
-
-
-class CopyShard(UpgradeCase):
-    def test_copy_shard_works_below_feature_level_3(self):
-        source, destination = self.begin_with(released.FIRST, 2)
-        upgraded = self.cluster.nodes[0]
-        self.upgrade(upgraded)
-        self.lead(upgraded)
-        self.assertLess(upgraded.state()["feature_level"], 3)
-        self.cluster.must("copy-shard", source.tcp, destination.tcp, "1")
-        self.assertEqual(numbers_on(source), list(range(1000)))
-        self.assert_only_on([source, destination])
 
 
 if __name__ == "__main__":

@@ -1,0 +1,21 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""Today's replay of each recorded directory ends at the index and the digest that 0.11.0 gave for it."""
+import unittest
+
+from compat_kit import RELEASES, harness, recorded, stored_digests
+
+
+class DigestsTest(unittest.TestCase):
+    maxDiff = None
+
+    def test_every_directory_has_its_pinned_digest(self):
+        for release in RELEASES:
+            with self.subTest(release):
+                pinned = recorded(release, "digests.json")
+                self.assertIn("server", pinned)
+                self.assertEqual(stored_digests(release), pinned)
+
+
+if __name__ == "__main__":
+    harness.main()
