@@ -22,7 +22,7 @@ info:
     with the caller's credentials, and returns the leader's response with `X-Almanac-Relayed-To: host:port`. If that fails,
     it responds with 503, and `Almanac-Error` is `unknown-outcome` if a change was sent, and otherwise `not-done`. A server
     relays at most 128 requests at once, each for 2 minutes (25 hours for the routes that wait for a shard job) and with
-    a response of up to 256 MiB. Data nodes always get the redirect, as does every caller of version 0.8.0's servers.
+    a response of up to 256 MiB. Data nodes always get the redirect.
 
     A follower catches up with the leader before it lists users, roles or events. If it cannot, its response has the header
     `Almanac-Stale: true`.
@@ -936,7 +936,6 @@ paths:
     get:
       operationId: restores
       summary: The open restores of points; with `id`, one restore and its shards.
-      description: 409 for an influxd-ctl before 0.4.0 if a data node holds a shard that the cluster has not assigned.
       x-right: admin
       parameters:
         - {name: id, in: query, schema: {type: integer}}
@@ -1020,7 +1019,7 @@ paths:
   /merges:
     post:
       operationId: recordMerge
-      summary: Records the start or the end of `restore -merge` as an event. Needs feature level 7.
+      summary: Records the start or the end of `restore -merge` as an event.
       x-right: admin
       requestBody:
         required: true
@@ -1264,7 +1263,7 @@ paths:
   /strays/delete:
     post:
       operationId: deleteStrays
-      summary: Starts a job that deletes stray copies on `node` without a merge. Needs feature level 5.
+      summary: Starts a job that deletes stray copies on `node` without a merge.
       x-right: manage-shard
       requestBody: *strays
       responses: *plan
@@ -1444,7 +1443,7 @@ paths:
                 additionalProperties: false
     post:
       operationId: changePlacement
-      summary: Sets the placement rule of the cluster or of a database. Moves no shard. Needs feature level 7.
+      summary: Sets the placement rule of the cluster or of a database. Moves no shard.
       x-right: rebalance
       requestBody:
         required: true
@@ -1466,7 +1465,7 @@ paths:
   /give-up-shards:
     post:
       operationId: giveUpShards
-      summary: Accepts the loss of shards whose copies are all gone. Deletes nothing. Needs feature level 6.
+      summary: Accepts the loss of shards whose copies are all gone. Deletes nothing.
       x-right: manage-shard
       requestBody:
         content:
@@ -1505,7 +1504,7 @@ paths:
   /maintenance:
     post:
       operationId: changeMaintenance
-      summary: One step of taking a node out of service, or back into it. Repeat it until it has no obstacles. Needs feature level 7.
+      summary: One step of taking a node out of service, or back into it. Repeat it until it has no obstacles.
       description: >-
         No step waits. `start` puts the node in maintenance, if it may stop. `confirm` checks the node again, with its own queues,
         and moves the leadership away; it gets 409 unless the node is in maintenance. `end` ends the maintenance, and checks that
@@ -2101,7 +2100,7 @@ components:
       properties:
         files:
           type: array
-          description: For each data node, the copies that the leader has seen with files. It is filled from feature level 8 on.
+          description: For each data node, the copies that the leader has seen with files.
           items:
             type: object
             required: [address, started, flushed, unloaded]
@@ -2113,7 +2112,7 @@ components:
               unloaded: {type: array, items: {type: integer}, description: Those that this process has opened without their files.}
         verdicts:
           type: array
-          description: The comparisons that a backup may reuse if the listings and the digests still match. It is filled from feature level 11 on.
+          description: The comparisons that a backup may reuse if the listings and the digests still match.
           items:
             type: object
             required: [shard, listings, copies]
@@ -2453,6 +2452,7 @@ components:
               state: {enum: [up, busy, hung, draining, full, refused, down]}
               conditions: {type: array, items: {type: string}, description: As docs/internals/conditions.md names them.}
               gateway: {type: boolean, description: Present if its last response to a ping came through a gateway.}
+              unfit-for-shards: {type: string, description: A condition that keeps it from receiving shards. Absent if none does.}
               unfit_for_clients: {type: string, description: The worst of its conditions that bar clients. Absent if none does.}
               problem: {type: string}
               version: {type: string}
