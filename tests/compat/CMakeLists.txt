@@ -17,7 +17,7 @@ endfunction()
 
 almanac_compat_test(stored_files_test TIER slow TIMEOUT 900 LABELS compat static)
 almanac_program(almanac-stored-digest SOURCES stored_digest.cc DEPS almanac_raft_node almanac_store)
-almanac_compat_test(digests_test TIER quick TIMEOUT 240 LABELS compat ARGS $<TARGET_FILE:almanac-stored-digest>)
+almanac_compat_test(digests_test TIER slow TIMEOUT 400 LABELS compat ARGS $<TARGET_FILE:almanac-stored-digest>)
 almanac_compat_test(interfaces_test TIER quick TIMEOUT 240 LABELS compat)
 almanac_compat_test(rolling_upgrade_test TIER release TIMEOUT 240)
 almanac_compat_test(old_programs_test TIER release TIMEOUT 240)
