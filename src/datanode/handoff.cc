@@ -75,8 +75,9 @@ std::string_view WhyUnauthorized(const HandoffAccess& access, bool use_tls) {
     return "the node requires an admin; set [shards] debug-user and debug-password";
   }
   if (MaySendPassword(access, use_tls)) {
-    return "the node rejects the user or the password; for an admin of the data nodes, set "
-           "[shards] debug-user and debug-password";
+    return "the node rejects the user or the password, or the user is no admin; correct them or, "
+           "for "
+           "another admin, set [shards] debug-user and debug-password";
   }
   return "the node requires an admin, and its TCP port uses TLS, so the password is sent only "
          "over HTTPS; set [http] https-enabled on the node";

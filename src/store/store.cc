@@ -211,7 +211,8 @@ Status Store::CheckFeature(model::FeatureLevel level) const {
               "this operation needs feature level " + std::to_string(model::LevelNumber(level)) +
                   ", and the cluster is at level " + std::to_string(model::LevelNumber(current)) +
                   ": " +
-                  (blockers.empty() ? "the leader is checking the members; retry" : blockers));
+                  (blockers.empty() ? "the leader is checking the members; retry"
+                                    : blockers + "; upgrade and start that member, or remove it"));
 }
 
 std::vector<std::string> Store::Voters() const {

@@ -147,8 +147,8 @@ class Credentials(WithCluster):
 
     def test_a_401_names_what_is_odd_about_the_file(self):
         for content, cause in ((kit.INTERNAL + " \n", "begins or ends with white space"), ("\n\n", "is empty"),
-                               ("# secret\n" + kit.INTERNAL, "has more than one line")):
-            self.file.write_text(content)
+                               ("# secret\n" + kit.INTERNAL, "has more than one line"), ("café", "is not valid UTF-8")):
+            self.file.write_text(content, "latin-1")
             self.assert_refused(self.ctl("-secret-file", self.file, "show"), f"the secret in {self.file} {cause}")
 
     def test_a_wrong_password_is_sent_once(self):

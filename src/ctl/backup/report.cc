@@ -173,7 +173,7 @@ CommandResult VerdictOf(const backup::Manifest& manifest) {
     error.message += DescribeCaveats(manifest).front();
     error.next =
         manifest.may_miss_loss
-            ? "repeat the command when the meta servers have a leader"
+            ? "repeat the command when `influxd-ctl status` no longer prints UNKNOWN"
             : "repeat the command when this machine reaches the HTTP port of each data node; if "
               "that port needs a password, name an admin with -data-user and -data-pwd-file";
   }

@@ -35,7 +35,7 @@ Result<std::string> ReadPasswordFile(FileSystem& files, const std::string& path)
   if (const std::string_view cause = DescribeCredentialProblem(*saved); !cause.empty()) {
     return Fail(ErrorCode::kInvalid,
                 subject + std::string(cause) +
-                    (saved->empty()
+                    (saved->empty() || !IsUtf8Text(*saved)
                          ? ""
                          : "; correct the file or, if that is intended, use INFLUXD_CTL_NEW_PWD"));
   }
@@ -69,6 +69,7 @@ Result<std::string> PromptForPassword(const Environment& environment) {
 
 std::string_view DescribeCredentialProblem(std::string_view text) {
   if (text.empty()) return "is empty";
+  if (!IsUtf8Text(text)) return "is not valid UTF-8";
   if (text.find_first_of("\r\n") != std::string_view::npos) return "has more than one line";
   for (const std::string_view space : {" ", "\t", "\u00a0"}) {
     if (text.starts_with(space) || text.ends_with(space)) {

@@ -101,6 +101,8 @@ HealthFacts GatherHealth(const HealthSources& sources) {
   facts.clock_lead = sources.servers.own_clock_lead();
   facts.slow_disks = sources.servers.slow_disks();
   facts.upgrade_blockers = sources.upgrade_blockers();
+  if (!facts.upgrade_blockers.empty() && sources.store.is_below_floor())
+    facts.upgrade_blockers += "; continuous queries and jobs are paused";
   facts.silent_nodes = SilentNodes(sources, *view->cluster);
   facts.census = sources.census.report();
   GatherSecretUse(sources, *view->cluster, &facts);

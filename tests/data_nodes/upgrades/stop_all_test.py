@@ -65,7 +65,7 @@ class StoppedCluster(job_kit.JobCase):
         self.assertLess(first.state()["feature_level"], FLOOR)
 
         self.assertIn(dead.http, self.cluster.must("show"))
-        self.assertIn(dead.http, self.cluster.ctl("health", bind=third.http).stdout)
+        self.assertRegex(self.cluster.ctl("health", bind=third.http).stdout, f"{dead.http}.*jobs are paused")
         self.cluster.must("backup", "-strategy", "only-meta", f"{self.cluster.root}/backup")
         self.assertEqual(len(list(Path(self.cluster.root, "backup").glob("*.meta"))), 1)
         for command in ("jobs", "rebalance -y", "role create readers", "status", "placement together"):
