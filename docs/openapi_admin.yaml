@@ -72,7 +72,7 @@ paths:
         that the page sends with each request.
       x-right: authenticated
       responses:
-        "200": {description: The tokens have ended., content: {application/json: {schema: {type: object}}}}
+        "200": {description: The tokens have ended., headers: *answered, content: {application/json: {schema: {type: object}}}}
         "400": {$ref: "#/components/responses/Error"}
         "401": {$ref: "#/components/responses/Error"}
         "403": {$ref: "#/components/responses/Error"}

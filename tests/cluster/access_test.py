@@ -68,7 +68,7 @@ class Api(WithCluster):
                          {"warning": "Monitor: stored, but without effect unless granted cluster-wide"})
 
     def test_a_demotion_needs_an_existing_database_and_says_what_remains(self):
-        self.root.must("user", "create", "second", hash=kit.HASH)
+        self.root.must("user", "create", "second", hash=kit.HASH, admin=True)
         self.assertEqual(self.root.post("user", "remove-permissions", "second", permissions={"x": ["ReadData"]}),
                          (400, {"error": "database not found: x"}))
         self.assertEqual(self.root.must("user", "remove-permissions", "second", permissions={"": kit.PERMISSIONS}),
@@ -94,9 +94,9 @@ class Api(WithCluster):
                 (self.root, ("role", "add-users", "team"), {}, 400, "users required"),
                 (self.root, ("role", "delete", "nothing"), {}, 400, "role not found"),
                 (self.root, ("user", "create", "typo"), {"hash": kit.HASH, "permission": READ_DB}, 400,
-                 "would create an admin"),
+                 "would create a user without permissions"),
                 (self.root, ("user", "create", "typo"), {"hash": kit.HASH, "permissions": None}, 400,
-                 "would create an admin"),
+                 "would create a user without permissions"),
                 (self.root, ("user", "change-password", "joe"), {"hash": kit.HASH, "admin": True}, 400,
                  'does not take "admin"'),
                 (self.root, ("user", "add-permissions", "hr"), {"permissions": READ_DB, "roles": ["team"]}, 400,
@@ -110,7 +110,7 @@ class Api(WithCluster):
                 (self.root, ("role", "remove-permissions", "team"), {"permissions": {"x": ["ReadData"]}}, 400,
                  "database not found"),
                 (hr, ("user", "change-password", "old"), {"password": "mine"}, 403, "does not hold CreateDatabase"),
-                (hr, ("user", "create", "boss"), {"hash": kit.HASH}, 403, "an admin"),
+                (hr, ("user", "create", "boss"), {"hash": kit.HASH, "admin": True}, 403, "an admin"),
                 (hr, ("user", "change-password", "joe"), {"password": "mine"}, 403, "does not hold ReadData"),
                 (hr, ("role", "add-users", "team"), {"users": ["hr"]}, 403, "does not hold ReadData")):
             got, answer = caller.post(*request, **fields)

@@ -366,9 +366,9 @@ class M15(unittest.TestCase):
     def test_two_hundred_waiters_share_one_encoding(self):
         with harness.Cluster(size=1) as cluster:
             node = cluster.form().nodes[0]
-            query = "select " + "x" * 200_000
+            query = "select " + "x" * 50_000
             answer_of(node, harness.create("d"))
-            for i in range(10):
+            for i in range(40):
                 answer_of(node, wire.encode_command(wire.command("CreateContinuousQuery", Database="d", Name="q%d" % i,
                                                                  Query=query)))
             index, before = node.state()["index"], peak_kib(node)

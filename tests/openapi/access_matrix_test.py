@@ -88,8 +88,6 @@ class Matrix(unittest.TestCase):
             body = wire.encode_command(wire.command(name, **sample(wire.COMMANDS[int(number)][1]))) + INVALID_COMMAND_ID
             for caller, headers in self.callers.items():
                 refusal = self.refusal(caller, right, permission, ("",) if kind == "command" else ("", "db"))
-                if (caller, name) == ("released", "CreateDatabase"):
-                    refusal = None
                 status, _, answer = pc.request(self.node.http, "POST", "/execute", body, headers)
                 self.assertEqual(status, refusal or 400, (name, caller, answer))
                 self.assertEqual(b"command id" in answer, refusal is None, (name, caller, answer))

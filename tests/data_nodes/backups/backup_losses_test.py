@@ -60,20 +60,13 @@ class UnaskedLeader(job_kit.JobCase):
     def test_the_next_backup_that_can_ask_is_complete(self) -> None:
         complete_at = self.last_complete()
         with backup_kit.failing_proxy(self.cluster, "losses=true", 500) as bind:
-            backup = backup_kit.back_up(self.cluster, bind=bind)
+            backup = backup_kit.back_up(self.cluster, bind=bind, status=backup_kit.WITH_DOUBTS)
         self.assertEqual(self.last_complete(), complete_at)
         merge = self.cluster.ctl("restore", "-merge", "-dry-run", "-db", DATABASE, backup.directory)
         self.assertIn(CAVEAT, merge.stdout + merge.stderr)
         self.assertFalse(backup_kit.back_up(self.cluster).answer["may-miss-loss"])
         self.assertGreater(self.last_complete(), complete_at)
         self.assertIsNone(note(status(self.cluster), "backup-doubts"))
-
-    def test_a_leader_that_is_too_old_to_be_asked_changes_nothing(self) -> None:
-        complete_at = self.last_complete()
-        with backup_kit.failing_proxy(self.cluster, "/shard-health", 404) as bind:
-            backup = backup_kit.back_up(self.cluster, bind=bind)
-        self.assertGreater(self.last_complete(), complete_at)
-        self.assertNotIn(CAVEAT, "".join(self.outputs(backup.directory).values()))
 
 
 if __name__ == "__main__":

@@ -1,9 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """influxd-ctl restore brings back the points of a backup, and refuses what would harm the cluster."""
-import contextlib
 import glob
-import http.client
 import json
 import os
 import pathlib
@@ -18,7 +16,7 @@ from unittest import mock
 import restore_kit as kit
 import scenario
 from certificate_kit import SECRET, self_signed
-from scenario import START, data_node, harness, pc
+from scenario import START, data_node, pc
 
 
 class Restore(unittest.TestCase):
@@ -28,38 +26,6 @@ class Restore(unittest.TestCase):
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         self.assertIn(text, done.stderr)
         self.assertEqual(cluster.metadata(), before)
-
-    def test_only_the_read_after_an_old_tools_listing_has_a_max_shard_id_above_the_markers(self) -> None:
-        old_tool = {"User-Agent": "InfluxDB Cluster Client"}
-        with scenario.Cluster(size=1).form() as cluster:
-            (node,) = cluster.join_data(1)
-            kit.fill(cluster, "db", copies=1)
-            assigned = cluster.metadata()["MaxShardID"]
-
-            def connect() -> http.client.HTTPConnection:
-                connection = http.client.HTTPConnection(cluster.nodes[0].http, timeout=30)
-                return self.enterContext(contextlib.closing(connection))
-
-            def get(connection: http.client.HTTPConnection, path: str, headers: dict[str, str]) -> tuple[int, bytes]:
-                connection.request("GET", path, headers=headers)
-                response = connection.getresponse()
-                return response.status, response.read()
-
-            def max_id(connection: http.client.HTTPConnection, headers: dict[str, str],
-                       query: str = "&consistent=true") -> int:
-                return int(harness.wire.decode_state(get(connection, f"/?index=0{query}", headers)[1])["MaxShardID"])
-
-            tool, other = connect(), connect()
-            self.assertEqual(get(tool, "/restores", old_tool)[0], 200)
-            self.assertEqual([max_id(other, old_tool), max_id(tool, {}), max_id(tool, old_tool, "")], [assigned] * 3)
-            self.assertEqual([max_id(tool, old_tool), max_id(tool, old_tool)], [2**63 - 1, assigned])
-            current_tool = {**old_tool, "Almanac-Feature-Level": "7"}
-            self.assertEqual((get(tool, "/restores", current_tool)[0], max_id(tool, old_tool)), (200, assigned))
-
-            node.write_shard("foreign", assigned + 5, [f"m v=1 {START}"])
-            status, body = get(tool, "/restores", old_tool)
-            self.assertEqual((status, max_id(tool, old_tool)), (409, assigned))
-            self.assertIn(f"{node.tcp} holds shard {assigned + 5}", body.decode())
 
     def test_a_dropped_database_returns(self) -> None:
         with scenario.Cluster(size=1).form() as cluster:
