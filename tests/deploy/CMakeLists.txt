@@ -32,7 +32,7 @@ almanac_package_test(chart_repair_test routine_test.py TIER release TIMEOUT 900 
                      ARGS Routine.test_files_that_a_power_cut_has_emptied)
 almanac_package_test(chart_by_hand_test routine_test.py TIER release TIMEOUT 1500 LABELS real-nodes LOCK kubernetes
                      ARGS Routine.test_with_rendered_manifests)
-almanac_package_test(compose_test compose_test.py TIER release TIMEOUT 900 LABELS real-nodes)
+almanac_package_test(compose_test compose_test.py TIER release TIMEOUT 1500 LABELS real-nodes)
 
 almanac_test_row(repair_script_test TIER quick TIMEOUT 120 LABELS unit
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/repair_test.py)

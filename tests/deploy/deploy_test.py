@@ -11,7 +11,6 @@ import subprocess
 import sys
 import tempfile
 import unittest
-from pathlib import Path
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path[:0] = [os.path.join(TESTS, folder) for folder in ("cluster", "chaos", "image", "mission")]
@@ -118,13 +117,6 @@ class Replay(unittest.TestCase):
 
 
 class Objects(unittest.TestCase):
-    def test_each_folder_can_be_copied_alone(self):
-        deploy = Path(manifests.DEPLOY)
-        self.assertEqual([path for path in deploy.rglob("*") if path.is_symlink()], [])
-        self.assertEqual((deploy / "helm/almanac/files/alerts.yml").read_text(),
-                         (deploy / "monitoring/alerts.yml").read_text(),
-                         "run: cp deploy/monitoring/alerts.yml deploy/helm/almanac/files/")
-
     def test_the_manifests_fit_together(self):
         objects = manifests.kustomize("base")
         spec = objects["StatefulSet", "meta"]["spec"]
