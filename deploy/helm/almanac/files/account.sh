@@ -20,11 +20,12 @@ ctl() { INFLUXD_CTL_NEW_PWD=$password influxd-ctl -auth-type jwt "$@"; }
 has_admin() { [[ $1 == *'"admin":true'* ]]; }
 
 ensure() {
-  local shown
+  local users shown
+  # This comes first, so that a cluster without a leader does not pass for a wrong password.
+  users=$(ctl user list -o json) && has_admin "$users" || return
   shown=$(INFLUXD_CTL_PWD=$password influxd-ctl -auth-type basic -user $user user show $user -o json 2>/dev/null) &&
     has_admin "$shown" && return
-  shown=$(ctl user list -o json) && has_admin "$shown" || return
-  if [[ $shown == *"\"name\":\"$user\""* ]]; then
+  if [[ $users == *"\"name\":\"$user\""* ]]; then
     shown=$(ctl user show $user -o json) || return
     if has_admin "$shown"; then
       ctl user passwd $user
