@@ -32,6 +32,8 @@ ALL = (FIRST, LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9, LEVEL_10, LE
        LEVEL_12, VERSION_0_11)
 #: Only this release's programs must work with today's.
 LAST = ALL[-1]
+#: The last release's feature level. Below it, a server has no management routes.
+FLOOR_LEVEL = 12
 
 
 def prefix(commit: str) -> Path:

@@ -523,7 +523,7 @@ class Listed(unittest.TestCase):
             status, _, answer = ask(leader, "POST", "/execute", joe, body=body)
             self.assertEqual((status, error(answer)), denied(permission))
         create = wire.encode_command(wire.command("CreateDatabase", Name="joes"))
-        self.assertEqual(ask(leader, "POST", "/execute", joe, body=create)[0], 200)
+        self.assertEqual(ask(leader, "POST", "/execute", joe, body=create)[0], 403)
         for path, permission in (("/add-data", "AddRemoveNode"), ("/remove-data", "AddRemoveNode"),
                                  ("/update-data", "AddRemoveNode"), ("/copy-shard", "CopyShard"),
                                  ("/remove-shard", "ManageShard"), ("/truncate-shards", "ManageShard")):

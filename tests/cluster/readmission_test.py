@@ -50,7 +50,7 @@ class Rules(unittest.TestCase):
             self.assertEqual(list(rollout.members(survivor)), [1, 2, 3])
             refused = cluster.ctl("add-meta", lost[0].http, bind=survivor.http)
             self.assertRegex(refused.stderr, "no quorum.*influxd-meta recover")
-            self.assertIn("release 0.1.0 does not re-admit", cluster.ctl("health", bind=lost[0].http).stdout)
+            self.assertIn("re-admits it if the cluster has a quorum", cluster.ctl("health", bind=lost[0].http).stdout)
             survivor.kill()
             refused = cluster.ctl("add-meta", lost[0].http, bind=lost[0].http)
             self.assertEqual(refused.returncode, 1, refused.stdout)

@@ -63,6 +63,7 @@ def identity_in(folder):
 
 def wait_ready(node):
     pc.wait_for(f"{node.name} is ready", lambda: pc.request(node.http, "GET", "/ready")[0] == 200, 30)
+    pc.wait_for(f"{node.name} reaches the floor", lambda: node.state()["feature_level"] >= released.FLOOR_LEVEL, 30)
     return node
 
 

@@ -64,7 +64,8 @@ int main(int argc, char** argv) {
   // Only metadata of more than 64 KiB gets a journal.
   constexpr std::size_t kLarge = 70'000;
   Require(client->CreateDatabase("large").has_value());
-  Require(client->CreateContinuousQuery("large", "cq", std::string(kLarge, 'q')).has_value());
+  for (const char* name : {"first", "second"})
+    Require(client->CreateContinuousQuery("large", name, std::string(kLarge / 2, 'q')).has_value());
   AwaitSize(directory / "metadata.saved", kLarge);
   Require(client->CreateDatabase("in_journal").has_value());
   AwaitSize(directory / "metadata.journal", 1);

@@ -186,10 +186,10 @@ class Directories(unittest.TestCase):
         subprocess.run(["tar", "--no-same-owner", "-xJf", RELEASED, "-C", self.root], check=True)
         self.assertEqual(cluster.must("backup", "-verify", os.fspath(directory)).count("intact"), 2)
         self.become_the_saved_cluster(node, directory)
-        self.assertEqual(back_up(cluster).answer["copied"], 0)
+        self.assertEqual([back_up(cluster).answer["copied"] for _ in range(2)], [2, 0], "its archives have no proof")
         node.write("db", f"m v=2 {START}")
         newest = back_up(cluster, "-keep", "1")
-        self.assertEqual((newest.answer["copied"], len(newest.answer["pruned"])), (1, 3))
+        self.assertEqual((newest.answer["copied"], len(newest.answer["pruned"])), (1, 4))
         self.assertEqual(len(newest.values()), 2 * 2 * 20 * 4 + 2)
 
         subprocess.run(["tar", "--no-same-owner", "-xJf", RELEASED, "-C", self.root], check=True)

@@ -166,13 +166,13 @@ class SkipCompare(job_kit.JobCase):
         self.assert_whole(self.back_up("-wait", "10s", status=WITH_DOUBTS))
 
     def test_a_leader_that_does_not_say_which_owners_are_fit_gets_a_comparison(self) -> None:
-        for status, reason in ((404, "is too old"), (500, "did not say")):
+        for status in (404, 500):
             with self.subTest(status), contextlib.ExitStack() as stack:
                 self.begin_fit()
                 self.write_to_second()
                 bind = stack.enter_context(backup_kit.failing_proxy(self.cluster, "/fit-shards", status))
                 backup = backup_kit.back_up(self.cluster, "-skip-compare", "-from", self.first.tcp, bind=bind)
-                self.assertIn(f"-skip-compare has no effect, because the leader {reason}", backup.warnings)
+                self.assertIn("-skip-compare has no effect, because the leader did not say", backup.warnings)
                 self.assert_whole(backup)
 
 

@@ -69,7 +69,7 @@ class Verdicts(job_kit.JobCase):
         self.assertEqual(self.back_up(compares=False, name="large").answer["copied"], 0)
 
     def test_a_verdict_without_digests_gets_them(self):
-        """`heal` records such a verdict, as release 0.7.0 does. A new leader's own first round takes 10 s."""
+        """`heal` records such a verdict. A new leader's own first round takes 10 s."""
         (server,) = self.cluster.nodes
         server.stop()
         self.first.write(DATABASE, lines([5000]), consistency="all")

@@ -130,14 +130,14 @@ class HiddenStatistics(unittest.TestCase):
             cluster.create_database("db", 1)
             add_file(cluster, 1)
             (shard,) = cluster.shards("db")
-            at_rest = back_up(cluster)
+            at_rest = back_up(cluster, status=WITH_DOUBTS)
             self.assertEqual((at_rest.answer["unconfirmed"], at_rest.manifest["files"][0]["proof"]), ([], "stream"))
 
             # Only the statistics can confirm that a copy has no files.
             node.query("DROP MEASUREMENT m1", "db")
             scenario.pc.wait_for("the file is gone", lambda: not disk_kit.files_of(node, "db", shard, ".tsm"))
             for _ in range(2):
-                saved = back_up(cluster, "-keep", "1")
+                saved = back_up(cluster, "-keep", "1", status=WITH_DOUBTS)
                 self.assertEqual((saved.answer["unconfirmed"], saved.answer["copied"]),
                                  ([{"node": node.tcp, "shards": [shard]}], 1))
                 self.assertEqual((saved.manifest["unconfirmedNodes"], saved.manifest["files"][0]["proof"]),
@@ -163,7 +163,7 @@ class HiddenStatistics(unittest.TestCase):
 
 
 class EarlierReleases(unittest.TestCase):
-    def test_only_an_archive_that_agrees_with_the_node_is_reused(self) -> None:
+    def test_an_archive_without_a_proof_is_copied_once(self) -> None:
         for nodes in (1, 2):
             with cluster_with_files(nodes, days=3) as cluster:
                 for in_journal in (False, True):
@@ -173,13 +173,13 @@ class EarlierReleases(unittest.TestCase):
     def check_reuse(self, cluster: scenario.Cluster, in_journal: bool) -> None:
         name = f"backups-{in_journal}"
         earlier = back_up(cluster, name=name)
-        empty, short, whole = earlier.manifest["files"]
+        empty, short, _ = earlier.manifest["files"]
         earlier.replace_archive(empty, {})
         earlier.replace_archive(short, dict(sorted(earlier.files_of(short).items())[:2]))
         earlier.as_earlier_release(in_journal)
         saved = back_up(cluster, name=name)
-        self.assertEqual((saved.values(), saved.answer["copied"]), (owned_values(cluster, "db"), 2))
-        self.assertEqual(saved.manifest["files"][2], whole | {"proof": "size"})
+        self.assertEqual((saved.values(), saved.answer["copied"]), (owned_values(cluster, "db"), 3))
+        self.assertEqual({entry["proof"] for entry in saved.manifest["files"]}, {"stream"})
         self.assertEqual(back_up(cluster, name=name).answer["copied"], 0)
 
 

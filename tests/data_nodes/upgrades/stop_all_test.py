@@ -14,8 +14,6 @@ from scenario import data_node, harness, pc
 import released
 import s3_server
 
-FLOOR = 12
-
 
 class StoppedCluster(job_kit.JobCase):
     release = released.FIRST
@@ -62,7 +60,7 @@ class StoppedCluster(job_kit.JobCase):
         pc.wait_for("health names the dead member", lambda: dead.http in " ".join(
             reason["text"] for reason in json.loads(pc.request(first.http, "GET", "/health")[2])["reasons"]
             if reason["code"] == "upgrade-pending"), 30)
-        self.assertLess(first.state()["feature_level"], FLOOR)
+        self.assertLess(first.state()["feature_level"], released.FLOOR_LEVEL)
 
         self.assertIn(dead.http, self.cluster.must("show"))
         self.assertRegex(self.cluster.ctl("health", bind=third.http).stdout, f"{dead.http}.*jobs are paused")

@@ -17,8 +17,6 @@ from status_kit import codes, wait_status
 
 import released
 
-#: The feature level of the last release.
-LEVEL = 12
 STEPS = ("copy", "catch-up", "retire")
 
 
@@ -95,7 +93,7 @@ class Moves(UpgradeCase):
                     self.assertFalse(self.job(job)["finished"])
                     self.assert_ends(job)
                     load.wait_for(200)
-                self.assertEqual(upgraded.state()["feature_level"], LEVEL)
+                self.assertEqual(upgraded.state()["feature_level"], released.FLOOR_LEVEL)
                 self.assert_all_points_moved(destination, load)
 
     def test_a_move_that_the_older_release_began_is_finished(self):
@@ -203,7 +201,7 @@ class DatabaseMoves(UpgradeCase):
             self.upgrade(servers[0])
             self.lead(servers[0])
         self.move_across("copy", upgrade_one)
-        self.assertEqual(self.cluster.wait_equal()["feature_level"], LEVEL)
+        self.assertEqual(self.cluster.wait_equal()["feature_level"], released.FLOOR_LEVEL)
 
 
 class Refills(UpgradeCase):
@@ -294,7 +292,7 @@ class Restores(UpgradeCase):
         self.upgrade(self.cluster.nodes[0])
         self.lead(self.cluster.nodes[0])
         self.assertEqual(resume("mixed"), 10)
-        self.assertEqual(self.cluster.wait_equal()["feature_level"], LEVEL)
+        self.assertEqual(self.cluster.wait_equal()["feature_level"], released.FLOOR_LEVEL)
         self.upgrade_all()
         self.assertEqual((resume("planned"), resume("loaded")), (0, 10))
         self.cluster.must("restore", "-y", "-abort", str(ids["abandoned"]))
