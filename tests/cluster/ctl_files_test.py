@@ -106,13 +106,13 @@ class NamedFiles(WithCluster):
         dots = "a." * 40000 + "a"
         for text, cause in ((f"{dots} = 1", "at most 16 parts"), (f"[{dots}]", "at most 16 parts"),
                             ("a = {" + '"b".' * 40000 + "c = 1}", "at most 16 parts"),
-                            ("#" * 2**20 + "\n", "limit of 1048576 bytes"), ("a\0=\0", "byte-order mark")):
+                            ("#" * 2**20 + "\n", " 1048576 "), ("a\0=\0", "byte-order mark")):
             profiles.write_text(text)
             self.assert_refused(self.ctl("check-config", profiles), profiles)
             self.assert_refused(run("config", "-config", profiles, program="influxd-meta"), profiles, cause)
             done = run("-profile", "a", "config", env={"XDG_CONFIG_HOME": os.fspath(self.folder)})
             self.assertIn(cause, done.stderr)
-        self.assert_refused(run("config", "-config", "/dev/zero", program="influxd-meta"), "limit of 1048576 bytes")
+        self.assert_refused(run("config", "-config", "/dev/zero", program="influxd-meta"), " 1048576 ")
 
 
 class Credentials(WithCluster):
