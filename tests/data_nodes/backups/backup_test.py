@@ -193,8 +193,8 @@ class Backups(unittest.TestCase):
                 pc.wait_for("the server listens", lambda: pc.request(server.http, "GET", "/ping"))
                 cluster.add_meta(server)
                 first, second = cluster.join_data(2, data_node.Settings(
-                    meta_tls=True, meta_secret=SECRET, tcp_tls=(certificate, key), auth=True,
-                    extra={"http": {"pprof-auth-enabled": True}}))
+                    meta_tls=True, meta_secret=SECRET, tcp_tls=(certificate, key), http_tls=(certificate, key),
+                    auth=True, extra={"http": {"pprof-auth-enabled": True}}))
                 first.query("CREATE USER ann WITH PASSWORD 'her password' WITH ALL PRIVILEGES")
                 first.credentials = second.credentials = ("ann", "her password")
                 pc.wait_for("the second node knows the admin", lambda: second.databases() == [])
