@@ -3,6 +3,7 @@
 """Three members of a release before the last are stopped, upgraded and started. tests/compat/record_members.py made
 their directories: only the first has the entry "on_one", and the third also lacks the acknowledged "on_two"."""
 import json
+import re
 import subprocess
 from pathlib import Path
 
@@ -63,7 +64,8 @@ class StoppedCluster(job_kit.JobCase):
         self.assertLess(first.state()["feature_level"], released.FLOOR_LEVEL)
 
         self.assertIn(dead.http, self.cluster.must("show"))
-        self.assertRegex(self.cluster.ctl("health", bind=third.http).stdout, f"{dead.http}.*jobs are paused")
+        pc.wait_for("the follower names it too", lambda: re.search(
+            f"{dead.http}.*jobs are paused", self.cluster.ctl("health", bind=third.http).stdout), 30, 0.2)
         self.cluster.must("backup", "-strategy", "only-meta", f"{self.cluster.root}/backup")
         self.assertEqual(len(list(Path(self.cluster.root, "backup").glob("*.meta"))), 1)
         for command in ("jobs", "rebalance -y", "role create readers", "status", "placement together"):
