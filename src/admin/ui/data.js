@@ -142,13 +142,16 @@ const replaceLogin = (next) => {
 /** @type {(user: string, password: string) => void} */
 export const signIn = (user, password) => {
   const bytes = new TextEncoder().encode(`${user}:${password}`);
-  const [id] = crypto.getRandomValues(new BigUint64Array(1));
-  replaceLogin({ user, authorization: `Basic ${btoa(String.fromCharCode(...bytes))}`, isRestored: false, id: String(id) });
+  const [high, low] = crypto.getRandomValues(new Uint32Array(2));
+  const id = String(high * 2 ** 21 + (low >>> 11));
+  replaceLogin({ user, authorization: `Basic ${btoa(String.fromCharCode(...bytes))}`, isRestored: false, id });
 };
 
 /** @type {() => Promise<boolean>} Resolves to whether the server has ended the tokens that copies of this tab hold. */
 export const signOut = () => {
-  const ended = fetch('sign-out', { method: 'POST', headers: headersOf(login), keepalive: true, signal: AbortSignal.timeout(TIMEOUT_MS) });
+  const abort = new AbortController();
+  setTimeout(() => abort.abort(), TIMEOUT_MS);
+  const ended = fetch('sign-out', { method: 'POST', headers: headersOf(login), keepalive: true, signal: abort.signal });
   replaceLogin({ user: '', authorization: '', isRestored: false });
   // After a 401, the tokens stand for credentials that no longer work.
   return ended.then((response) => response.ok || response.status === 401, () => false);

@@ -25,7 +25,7 @@ import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
  *            'healthy-but-lost'?: number}} Shards
  */
 /**
- * @typedef {{verdict: string, reasons: Cause[], causes?: Cause[], reported_by: string, servers: Server[], data_nodes: NodeStatus[],
+ * @typedef {{verdict: string, reasons: Cause[], causes: Cause[], reported_by: string, servers: Server[], data_nodes: NodeStatus[],
  *            shards: Shards, verification: string, survives: {servers: number, data_nodes: number},
  *            notes?: import('./advice.js').Note[],
  *            statistics?: string, unchecked?: string[], verification_backlog?: Backlog, last_backup?: {age_seconds: number}}} Status

@@ -33,7 +33,7 @@ std::size_t CountUnchangedFindings(const CensusReport& report) {
 
 Verifier::Verifier(server::ShardsConfig config, VerifierEnvironment environment)
     : config_(std::move(config)),
-      env_(std::move(environment)),
+      env_(environment),
       tick_(TickOf(config_)),
       speed_(config_.verify_rate),
       pool_("verify", 3, 3) {}
