@@ -325,7 +325,7 @@ class Comparison {
       if (!searched) return ReadFailure(searched.error(), side);
     }
     SkipConflictingTypes(batch);
-    for (const Value& value : batch.values()) Count(value);
+    for (const Value& value : batch.values()) Count(batch, value);
     if (options_.missing_max != 0 && report_.missing > options_.missing_max) {
       return tl::unexpected(Failure{
           Outcome::kNeedsUpload, "data node " + NodeOf(Side::kDestination) + " lacks more than " +
@@ -357,12 +357,20 @@ class Comparison {
            (!value.is_stale || options_.is_proof);
   }
 
-  void Count(const Value& value) {
+  void Count(const ValueBatch& batch, const Value& value) {
     if (IsMissing(value)) {
       ++report_.missing;
     } else if (!value.is_stale && !value.is_settled()) {
       ++(value.file.source == 0 ? surplus_ : report_.differing);
+      if (options_.samples_differences && value.file.source != 0) Sample(batch.HashOf(value));
     }
+  }
+
+  void Sample(std::uint64_t hash) {
+    constexpr std::size_t kSampledDifferencesMax = 16'384;
+    std::set<std::uint64_t>& sample = report_.difference_sample;
+    sample.insert(hash);
+    if (sample.size() > kSampledDifferencesMax) sample.erase(std::prev(sample.end()));
   }
 
   [[nodiscard]] bool AreMissingDeleted(const ValueBatch& batch) {

@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <stop_token>
 #include <string>
@@ -119,6 +120,7 @@ struct MergeOptions {
   bool reads_whole = false;  ///< No file is assumed from an upload or an incremental scan.
   /// From the shard's verdict. If both copies have one of these digests, they are not joined.
   std::span<const model::VerifiedCopy> verified{};
+  bool samples_differences = false;  ///< Fills MergeReport::difference_sample.
 };
 
 /// The counts are complete only with kDone and kTypeConflict.
@@ -148,6 +150,9 @@ struct MergeReport {
   /// The files of the source and of the destination, without their `node`, if whole and confirmed
   /// streams have shown no difference at all. Otherwise it is empty.
   std::vector<model::VerifiedCopy> equal{};
+  /// Hashes of the key, the time and the source's value of differing points. It keeps the lowest,
+  /// so that two merges choose the same points.
+  std::set<std::uint64_t> difference_sample{};
 
   /// Each value of the source was in the destination's flushed files.
   [[nodiscard]] bool IsSettled() const {

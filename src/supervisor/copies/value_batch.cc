@@ -3,7 +3,9 @@
 #include "supervisor/copies/value_batch.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
+#include <string>
 
 namespace almanac::supervisor::copies {
 
@@ -44,6 +46,13 @@ bool ValueBatch::Add(const ColumnName& name, Side side, const ValueSlice& slice,
 std::string_view ValueBatch::TextOf(const Value& value) const {
   if (NameOf(value).type != tsm::ValueType::kString) return {};
   return {buffer_.data() + (value.bits >> 32), value.bits & 0xffffffff};
+}
+
+std::uint64_t ValueBatch::HashOf(const Value& value) const {
+  const bool is_text = NameOf(value).type == tsm::ValueType::kString;
+  return std::hash<std::string>()(
+      std::string(NameOf(value).key) + " " + std::to_string(value.time) + " " +
+      (is_text ? std::string(TextOf(value)) : std::to_string(value.bits)));
 }
 
 }  // namespace almanac::supervisor::copies

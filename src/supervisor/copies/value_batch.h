@@ -47,6 +47,8 @@ class ValueBatch {
   [[nodiscard]] const ColumnName& NameOf(const Value& value) const { return names_[value.column]; }
   /// Empty unless the value is a string.
   [[nodiscard]] std::string_view TextOf(const Value& value) const;
+  /// Of its key, time and value. It is valid only within this process.
+  [[nodiscard]] std::uint64_t HashOf(const Value& value) const;
 
  private:
   std::string_view Store(std::string_view text);

@@ -12,6 +12,7 @@
 #include "supervisor/census/census.h"
 #include "supervisor/fitness/judge.h"
 #include "supervisor/jobs/removal_window.h"
+#include "supervisor/jobs/steps/next_action.h"
 #include "supervisor/orders/holdings.h"
 #include "supervisor/orders/settled_census.h"
 #include "supervisor/placement/layout_of.h"
@@ -285,7 +286,9 @@ Result<std::optional<model::ShardTask>> ShardMoves::PlanRemoval(const model::Nod
   const std::string refusal = SurveyOneCopy(**report, node, shard).refusal;
   if (!refusal.empty()) return Fail(ErrorCode::kPrecondition, refusal);
   if (const Status can = CheckCanRetire(**report); !can) return tl::unexpected(can.error());
-  return std::optional(RemovalTask(node, shard, is_owner, *listed));
+  model::ShardTask task = RemovalTask(node, shard, is_owner, *listed);
+  task.reason = kRemovalRequested;
+  return std::optional(std::move(task));
 }
 
 Result<Completion> ShardMoves::Remove(const std::string& from, ShardId shard, Force force,

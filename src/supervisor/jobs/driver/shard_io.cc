@@ -376,7 +376,8 @@ ShardObservation ShardIo::Merge(const Request& request, Instant landed_by) {
        .may_reopen = purpose == Purpose::kProof && !request.operation.is_own_copy,
        .distrusts_log = request.operation.distrusts_log,
        .is_round = purpose == Purpose::kRound,
-       .verified = verified},
+       .verified = verified,
+       .samples_differences = request.operation.samples_differences},
       request.progress, request.stop);
   request.progress.why_not_write = nullptr;
   if (std::string why = WhyOtherDisk(request); !why.empty()) {

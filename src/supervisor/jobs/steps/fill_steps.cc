@@ -379,6 +379,17 @@ void StepReplay::Leave(Code source, bool is_any_listed, const std::string& why_i
       Ask({Kind::kConfirm, task_.destination}) == nullptr)
     return;
   if (task_.kind == TaskKind::kMove) {
+    if (was_read && !is_any_listed && source == Code::kUnlisted && !IsExpendable() &&
+        task_.bytes > datanode::kBytesWithoutAPointMax) {
+      const std::string why = Address(task_.source) +
+                              " no longer lists its copy, which may have the newest points, so it "
+                              "stays an owner; if its log shows that the copy failed to open, "
+                              "restart it, and run `heal`";
+      // Not GiveUp, which would disown the only copy that can be read.
+      if (Waited(WaitCause::kNode) >= kDropLag) return Finish(TaskResult::kRefused, why);
+      action_ = TaskRetry{0, WaitCause::kNode, why};
+      return;
+    }
     const Owners leave =
         Disown(task_.source, {task_.destination}, was_read && source == Code::kUnlisted);
     if (source == Code::kOk || source == Code::kUnlisted) {

@@ -50,6 +50,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -125,6 +126,7 @@ struct ShardOperation {
   std::set<std::string> databases{};  ///< kIndexesAfterDeletion.
   /// kTurn: also reserves merge-write-rate, so that no other busy shard has its rounds meanwhile.
   bool takes_merge_turn = false;
+  bool samples_differences = false;  ///< kMerge: see copies::MergeOptions.
   friend bool operator==(const ShardOperation&, const ShardOperation&) = default;
 };
 
@@ -247,6 +249,10 @@ using TaskAction = std::variant<ShardOperation, model::AdvanceTask, model::Refil
 [[nodiscard]] Duration CompactionTime(std::uint64_t bytes);
 /// Replaces NodePatience for sweeps, comparisons and cancelled tasks, which are optional work.
 inline constexpr std::chrono::seconds kBriefPatience{5};
+
+/// The reason of the task of `remove-shard`. That command resolves conflicts, so its task drops a
+/// copy even if its values differ from those of the other owners.
+inline constexpr std::string_view kRemovalRequested = "requested";
 
 /// The next action for an unfinished task.
 [[nodiscard]] TaskAction NextAction(const TaskInCluster& at, const StepMemory& memory,

@@ -9,7 +9,9 @@
 #include "model/conditions/observations.h"
 #include "model/jobs/copy_records.h"
 #include "model/jobs/move_tasks.h"
+#include "supervisor/fitness/table.h"
 #include "supervisor/jobs/steps/step_replay.h"
+#include "supervisor/losses/copy_review.h"
 
 namespace almanac::supervisor {
 namespace {
@@ -33,8 +35,63 @@ void StepReplay::Drop() {
     const ShardObservation* pass = Ask({Kind::kMerge, source, keeper}, {Code::kUnlisted});
     if (pass == nullptr) return;
     is_unknown = is_unknown || pass->code == Code::kUnlisted;
+    if (is_unknown && !MayDropUnlisted()) return;
+    // The values of a copy from an old disk are known to be outdated.
+    if (pass->merge.differing == 0 || task_.reason == kRemovalRequested || IsDisplaced(source) ||
+        IsExpendable()) {
+      continue;
+    }
+    if (!AreDifferencesPassing(keeper)) return;
   }
   Release(TaskResult::kNone, "", Disown(source, keepers, is_unknown));
+}
+
+// The order has checked what the source listed then. A copy that has vanished since may only have
+// failed to open, and may hold points that no other owner has.
+bool StepReplay::MayDropUnlisted() {
+  const model::CopyStates& record = model::ObservationsOf(cluster_).copies;
+  const bool removes_node =
+      job_.kind == model::JobKind::kRemove && task_.reason != kRemovalRequested;
+  const bool had_points =
+      task_.bytes > datanode::kBytesWithoutAPointMax ||
+      (removes_node && HasGoneUnlisted(model::StateOfCopy(record, task_.shard, task_.source)));
+  if (!had_points || IsExpendable() || IsDisplaced(task_.source)) return true;
+  RefuseUnlessDropped(Address(task_.source) +
+                      " no longer lists its copy, which had points; if its log shows that the copy "
+                      "failed to open, restart it");
+  return false;
+}
+
+// A merge only adds values, so the source's side of a conflict would be lost. A client's overwrite
+// reaches both owners within the grace, unless it is queued.
+bool StepReplay::AreDifferencesPassing(NodeId keeper) {
+  const NodeId source = task_.source;
+  const auto compare = [&]() -> const ShardObservation* {
+    for (const NodeId owner : {source, keeper}) {
+      if (Ask({Kind::kHandoff, owner}, {Code::kHidden}) == nullptr) return nullptr;
+    }
+    return Ask(
+        {.kind = Kind::kMerge, .node = source, .target = keeper, .samples_differences = true});
+  };
+  const ShardObservation* before = compare();
+  if (before == nullptr) return false;
+  if (before->merge.differing == 0) return true;
+  const ShardObservation* after = Grace() ? compare() : nullptr;
+  if (after == nullptr) return false;
+  if (std::ranges::none_of(after->merge.difference_sample, [&](std::uint64_t hash) {
+        return before->merge.difference_sample.contains(hash);
+      })) {
+    return true;
+  }
+  GiveUp(TaskResult::kRefused,
+         fitness::WhyUnfit({fitness::Condition::kConflicting}, fitness::Purpose::kHeir,
+                           Address(source), task_.shard));
+  return false;
+}
+
+bool StepReplay::IsShardLost() const {
+  const model::ShardNote* note = model::ObservationsOf(cluster_).notes.Find(task_.shard);
+  return note != nullptr && note->presence == model::ShardPresence::kLost;
 }
 
 void StepReplay::Retire() {
@@ -129,9 +186,7 @@ void StepReplay::Withdraw() {
 
 bool StepReplay::DeleteUnfinished(NodeId node) {
   // The owners of a lost shard can count as sound again, although they have only later points.
-  const model::ShardNote* note = model::ObservationsOf(cluster_).notes.Find(task_.shard);
-  if (note != nullptr && note->presence == model::ShardPresence::kLost &&
-      !PLANTED(UploadOfLostShardDeleted)) {
+  if (IsShardLost() && !PLANTED(UploadOfLostShardDeleted)) {
     GiveUp(TaskResult::kRefused, "the shard is lost, and the unfinished copy on " + Address(node) +
                                      " may have its points; " + StrayAdvice(node));
     return false;
@@ -193,10 +248,17 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
   const ShardObservation* handoff =
       Ask({.kind = Kind::kHandoff, .node = node, .reach = reach}, {Code::kHidden});
   if (handoff == nullptr) return Spare::kInProgress;
-  if (handoff->code == Code::kHidden) {
+  // A lost shard's points may be in files that its node has set aside, which no proof reads.
+  const bool may_hide_points = IsShardLost() && !MergesStray() && !IsUndoing();
+  if (handoff->code == Code::kHidden || may_hide_points) {
     const auto merged = MergeIntoOwners(owners, merge, version);
     if (merged == Spare::kInProgress || merged == Spare::kUnlisted) return *merged;
-    GiveUp(TaskResult::kNodeFailed, Address(node) + " keeps its files: " + handoff->reason);
+    const std::string why = !may_hide_points
+                                ? handoff->reason
+                                : "the shard is lost, and they may hold its points; see `status`, "
+                                  "or accept the loss with give-up-shards " +
+                                      std::to_string(task_.shard.value());
+    GiveUp(TaskResult::kNodeFailed, Address(node) + " keeps its files: " + why);
     return Spare::kInProgress;
   }
   return ProveInWindow(owners, merge, version);

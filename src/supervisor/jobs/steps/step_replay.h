@@ -103,6 +103,11 @@ class StepReplay {
   // retire_steps.cc
   enum class Spare : std::uint8_t { kInProgress, kUnlisted, kProven };
   void Drop();
+  /// Whether a source that no longer lists its copy may be disowned.
+  [[nodiscard]] bool MayDropUnlisted();
+  /// Whether the values that differed between the source and `keeper` were only being overwritten.
+  [[nodiscard]] bool AreDifferencesPassing(NodeId keeper);
+  [[nodiscard]] bool IsShardLost() const;
   void Retire();
   void Erase();
   void Discard();
