@@ -6,8 +6,10 @@
 #include <algorithm>
 #include <mutex>
 #include <ostream>
+#include <vector>
 
 #include "base/journal.h"
+#include "base/text/lists.h"
 #include "base/text/shell_word.h"
 #include "ctl/output/table.h"
 #include "ctl/prompt_input.h"
@@ -71,12 +73,23 @@ std::string Invocation::Repeat(std::string_view command) const {
 }
 
 std::string Invocation::Connected(const std::string& line) const {
-  const auto has = [&line](std::string_view part) { return line.find(part) != std::string::npos; };
-  // In a pipeline, or after "--", the flags would not reach the tool as flags.
-  if (!line.starts_with("influxd-ctl ") || has(" | ") || has(" && ") || has(" -- ")) return line;
-  const bool names_caller = has(" -auth-type ") || has(" -user ") || has(" -secret");
-  return line + (has(" -bind ") ? "" : Given(kPlaceFlags)) + Given(kTlsFlags) +
-         (names_caller ? "" : Given(kUserFlags));
+  std::vector<std::string> words = SplitShellWords(line);
+  if (words.empty() || words.front() != "influxd-ctl") return line;
+  // After these, the flags would not reach the tool as flags.
+  const auto end = std::ranges::find_if(
+      words, [](const std::string& word) { return word == "--" || word == "|" || word == "&&"; });
+  const auto has = [&](std::string_view flag) {
+    const auto is_flag = [&](const std::string& before, const std::string& word) {
+      return word == flag && before != "-db";
+    };
+    return std::adjacent_find(words.begin(), end, is_flag) != end;
+  };
+  const bool names_caller =
+      has("-auth-type") || has("-user") || has("-secret") || has("-secret-file");
+  const std::string flags = (has("-bind") ? "" : Given(kPlaceFlags)) + Given(kTlsFlags) +
+                            (names_caller ? "" : Given(kUserFlags));
+  *std::prev(end) += flags;
+  return FormatList(words, " ");
 }
 
 std::string Invocation::Given(std::span<const std::string_view> names) const {

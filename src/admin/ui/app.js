@@ -56,7 +56,7 @@ const refusal = (health) => {
   if (health.status !== 403 && health.status !== 400) return undefined;
   return h('div.gate', { role: 'alert' }, h('h2', {}, 'No access'), h('p', {}, name(health.error)),
     user && health.status === 403 &&
-      h('p', {}, 'An admin can open the console to this user:', command('user', 'grant', user, 'ViewAdmin', '-cluster-wide')),
+      h('p', {}, 'An admin can open the console to this user:', command('user', 'grant', '-cluster-wide', ...(user.startsWith('-') ? ['--'] : []), user, 'ViewAdmin')),
     health.status === 400 &&
       h('p', {}, 'Create one with the cluster token:', command('-auth-type', 'jwt', 'user', 'create', 'admin', '-as-admin')));
 };

@@ -8,6 +8,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace almanac {
 
@@ -21,6 +22,34 @@ namespace almanac {
   std::string word = "'";
   for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);
   return word + "'";
+}
+
+/// The words of a command that was built with ShellWord(), each with its quotes.
+[[nodiscard]] inline std::vector<std::string> SplitShellWords(std::string_view line) {
+  std::vector<std::string> words(1);
+  bool is_quoted = false;
+  bool is_escaped = false;
+  for (const char c : line) {
+    if (c == ' ' && !is_quoted && !is_escaped) {
+      words.emplace_back();
+      continue;
+    }
+    words.back() += c;
+    if (c == '\'' && !is_escaped) is_quoted = !is_quoted;
+    is_escaped = c == '\\' && !is_quoted && !is_escaped;
+  }
+  return words;
+}
+
+/// The arguments of a command, after "--" if one of them could be taken for a flag.
+[[nodiscard]] inline std::string ShellArguments(const std::vector<std::string>& arguments) {
+  std::string text;
+  bool looks_like_flag = false;
+  for (const std::string& argument : arguments) {
+    text += (text.empty() ? "" : " ") + ShellWord(argument);
+    looks_like_flag = looks_like_flag || argument.starts_with('-');
+  }
+  return looks_like_flag ? "-- " + text : text;
 }
 
 }  // namespace almanac

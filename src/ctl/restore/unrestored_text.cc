@@ -11,11 +11,14 @@ std::string SavedGrantText(const backup::SavedGrant& grant) {
 }
 
 std::string GrantCommand(const Invocation& invocation, const backup::SavedGrant& grant) {
-  std::string command = grant.kind + " grant " + ShellWord(grant.name);
-  for (const std::string_view name : model::PermissionNames(grant.bits)) {
-    command += " " + std::string(name);
-  }
-  return invocation.RunHere(command + " -database " + ShellWord(grant.database));
+  std::vector<std::string> arguments = {grant.name};
+  for (const std::string_view name : model::PermissionNames(grant.bits))
+    arguments.emplace_back(name);
+  const std::string database = " -database " + ShellWord(grant.database);
+  const std::string words = " " + ShellArguments(arguments);
+  // No flag can follow "--".
+  return invocation.RunHere(grant.kind + " grant" +
+                            (grant.name.starts_with('-') ? database + words : words + database));
 }
 
 std::vector<std::string> DescribeUnrestoredItems(const Invocation& invocation,
@@ -31,9 +34,9 @@ std::vector<std::string> DescribeUnrestoredItems(const Invocation& invocation,
                     ", which needs -grants, or afterwards: " + GrantCommand(invocation, grant));
   }
   for (const auto& [user, role] : unrestored.memberships) {
-    texts.push_back(
-        "the existing user " + user + " as a member of role " + role + "; to add it afterwards: " +
-        invocation.RunHere("role add-users " + ShellWord(role) + " " + ShellWord(user)));
+    texts.push_back("the existing user " + user + " as a member of role " + role +
+                    "; to add it afterwards: " +
+                    invocation.RunHere("role add-users " + ShellArguments({role, user})));
   }
   return texts;
 }
