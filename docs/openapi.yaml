@@ -651,6 +651,7 @@ paths:
         - {name: shard, in: query, schema: {type: integer}}
         - {name: force, in: query, schema: {type: boolean, default: false}}
         - {name: delay, in: query, description: For truncate-shards., schema: {type: string}}
+        - {name: db, in: query, description: For truncate-shards., schema: {type: string}}
       responses:
         "200":
           description: Also if the command would be refused.
@@ -1058,7 +1059,8 @@ paths:
       operationId: truncateShards
       summary: Shard groups end `delay` from now.
       description: >-
-        The response has an `Almanac-Warning` if the request cuts a group that has points. See
+        The response has an `Almanac-Warning` if the request cuts a group that has points, or leaves out one whose successor would
+        have the same owners and duration. It has `Almanac-Unchanged` if that leaves no group to cut. See
         docs/data_nodes.md#truncate-shards-can-duplicate-later-points.
       x-right: manage-shard
       requestBody:
@@ -1068,7 +1070,10 @@ paths:
             schema:
               type: object
               required: [delay]
-              properties: {delay: {type: string, description: "A duration, as 1m0s"}}
+              properties:
+                delay: {type: string, description: "A duration, as 1m0s"}
+                db: {type: string, description: Only this database.}
+                force: {type: boolean, description: "Cut every group, even if a continuous query can then store results twice."}
       responses: *done
   /jobs:
     get:
@@ -1408,6 +1413,7 @@ paths:
                 required: [default, databases]
                 properties:
                   default: {enum: [together, spread]}
+                  min-replicas: {type: integer, description: The cluster's minimum of replicas.}
                   all-gateways: {type: boolean, description: Present if every data node answers through a gateway.}
                   databases:
                     type: array
@@ -1421,6 +1427,11 @@ paths:
                         homes: {type: array, items: {type: string}}
                         chosen: {type: boolean, description: An operator chose the homes.}
                         nodes: {type: array, items: {type: string}, description: The owners of its shards.}
+                        replicas: {type: array, items: {type: integer}, description: The effective numbers of its policies.}
+                        min-replicas: {type: integer}
+                        own-minimum: {type: boolean, description: The minimum is an exception for this database.}
+                        inherited-minimum: {type: boolean, description: No operator has set or accepted that exception.}
+                        divided: {type: boolean, description: "It is not split, but a group has several shards."}
                         split: {type: boolean}
                         job: {type: integer, description: The newest job that will change its owners. Absent without one.}
                         needs-rebalance: {type: boolean, description: "It is kept together, but is split or not on its homes."}
@@ -1439,7 +1450,7 @@ paths:
                         bytes-max: {type: integer, description: How far plans fill a node with a declared capacity.}
                       additionalProperties: false
                   dry-run: {type: boolean, description: Of a POST.}
-                  stored: {type: boolean, description: Of a POST. False if `if-new` prevented the change.}
+                  stored: {type: boolean, description: "Of a POST. False if `if-new` prevented the change, or no minimum has changed."}
                 additionalProperties: false
     post:
       operationId: changePlacement
@@ -1458,6 +1469,27 @@ paths:
                 "on": {type: string, description: "The homes: TCP addresses or ids between commas."}
                 if-new: {type: boolean, description: Change nothing if a rule is stored or a user's database exists.}
                 in-advance: {type: boolean, description: "The database need not exist yet. At most 1,000 rules can be set in advance."}
+                force: {type: boolean, description: Spread even if a data node has no gateway.}
+                dry-run: *dry-run
+      responses:
+        <<: *job-errors
+        "200": *placement
+  /min-replicas:
+    post:
+      operationId: changeMinReplicas
+      summary: Sets the minimum of replicas of the cluster or of databases. The leader then adds the replicas that shards lack.
+      x-right: rebalance
+      requestBody:
+        required: true
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              required: [replicas]
+              properties:
+                replicas: {type: string, description: "A number from 1 to 16, or default."}
+                db: {type: string}
+                inherited: {type: boolean, description: All databases with an inherited exception.}
                 dry-run: *dry-run
       responses:
         <<: *job-errors
@@ -2093,6 +2125,7 @@ components:
         has-delivered: {type: boolean, description: "Of remove-data: no write that the node has queued would be lost."}
         keeps-files-because: {type: string}
         warning: {type: string, description: For truncate-shards.}
+        groups: {type: integer, description: How many shard groups truncate-shards cuts.}
       additionalProperties: false
     ShardHealth:
       type: object

@@ -150,6 +150,10 @@ Status Serve(const Flags& flags, const sigset_t& signals) {
   for (const std::string& leak : options->config.FindLeaks()) {
     log::Warn("The data node's configuration is unsafe", {{"warning", leak}});
   }
+  if (options->config.has_long_pool()) {
+    log::Warn("After the restart of another gateway, queries through this node can return nothing",
+              {{"advice", "set [coordinator] pool-max-idle-time = \"2s\" on the data node"}});
+  }
   (*loop)->Post([&] { gateway.Start(); });
   // By then the gateway listens if the node does, so the service manager may send callers to it.
   (*loop)->RunAt(clock.Now() + std::chrono::milliseconds(200),

@@ -253,6 +253,14 @@ class Cluster:
                      lambda n=node: len(n.status()["peers"] or []) == len(self.nodes))
         return self
 
+    def place_as_the_reference(self):
+        """Selects spread databases without a minimum of replicas, so that a test's statements alone decide the owners."""
+        for words in (("placement", "spread", "-force"), ("min-replicas", "1")):
+            done = self.ctl(*words)
+            if done.returncode != 0:
+                raise ClusterError("%s: %s" % (words[0], done.stderr.strip()))
+        return self
+
     def add_meta(self, node, bind=None, seconds=30):
         """Joins it. What an election cuts short is repeated: to join twice is to join once."""
         deadline = time.monotonic() + patiently(seconds)

@@ -81,7 +81,7 @@ struct ShardsConfig {
   std::optional<Duration> verify_interval;
   std::uint64_t verify_rate = 16 * 1024 * 1024;  ///< Bytes per second; zero is unlimited.
   bool auto_repair = false;
-  bool auto_refill = false;
+  bool auto_refill = true;
   /// Whether the leader reads /debug/vars periodically: on, off, or auto, which follows
   /// verification.
   std::string node_statistics = "auto";

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/go/go_bool.h"
+#include "base/go/go_duration.h"
 #include "base/os/socket.h"
 #include "base/text/ascii.h"
 #include "config/node_toml.h"
@@ -80,6 +81,11 @@ std::string NodeConfig::TcpAddress() const {
          std::to_string(bound.port);
 }
 
+bool NodeConfig::has_long_pool() const {
+  const Duration time = ParseGoDuration(pool_idle_time).value_or(Duration::zero());
+  return time <= Duration::zero() || time > std::chrono::seconds(2);  // With 0 they never expire.
+}
+
 std::vector<std::string> NodeConfig::FindLeaks() const {
   std::vector<std::string> leaks;
   if (http_auth && !prom_read_auth) {
@@ -117,6 +123,7 @@ Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
   reader.Read("coordinator", "https-insecure-tls", &config.insecure_tls);
   reader.Read("coordinator", "https-certificate", &config.certificate);
   reader.Read("coordinator", "https-private-key", &config.private_key);
+  reader.Read("coordinator", "pool-max-idle-time", &config.pool_idle_time);
   reader.Read("http", "auth-enabled", &config.http_auth);
   reader.Read("http", "prom-read-auth-enabled", &config.prom_read_auth);
   reader.Read("http", "pprof-enabled", &config.pprof);

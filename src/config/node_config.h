@@ -33,6 +33,8 @@ struct NodeConfig {
   std::string private_key{};
   tls::Policy tls_policy{};
 
+  std::string pool_idle_time = "1m";
+
   // Of the HTTP port.
   bool http_auth = false;
   bool prom_read_auth = false;
@@ -43,6 +45,9 @@ struct NodeConfig {
 
   /// The node's TCP address in the metadata.
   [[nodiscard]] std::string TcpAddress() const;
+  /// Whether the node keeps idle connections to other nodes for more than two seconds. Each one
+  /// that outlasts the restart of a gateway can give a silently empty result.
+  [[nodiscard]] bool has_long_pool() const;
   /// One sentence for each setting by which a caller gets more than it was granted.
   [[nodiscard]] std::vector<std::string> FindLeaks() const;
 };

@@ -25,14 +25,15 @@ const FlagSpec<CommandFlags> kWaitFlag = {
 std::vector<Command> MakeCommands() {
   std::vector<Command> commands = JobCommands();
   for (const auto define :
-       {AddDataCommand,     AddMetaCommand,        BackupCommand,         CheckConfigCommand,
-        CompletionCommand,  ConfigCommand,         CopyShardCommand,      EventsCommand,
-        HealthCommand,      JoinCommand,           LeasesCommand,         LeaveCommand,
-        MaintenanceCommand, ManualCommand,         PlacementCommand,      RaftCommand,
-        RemoveDataCommand,  RemoveMetaCommand,     RemoveShardCommand,    RestoreCommand,
-        RoleCommand,        ShowCommand,           ShowShardsCommand,     StatusCommand,
-        TokenCommand,       TransferLeaderCommand, TruncateShardsCommand, UpdateDataCommand,
-        UsageCommand,       UserCommand,           VersionCommand,        WatchCommand}) {
+       {AddDataCommand,     AddMetaCommand,    BackupCommand,         CheckConfigCommand,
+        CompletionCommand,  ConfigCommand,     CopyShardCommand,      EventsCommand,
+        HealthCommand,      JoinCommand,       LeasesCommand,         LeaveCommand,
+        MaintenanceCommand, ManualCommand,     MinReplicasCommand,    PlacementCommand,
+        RaftCommand,        RemoveDataCommand, RemoveMetaCommand,     RemoveShardCommand,
+        RestoreCommand,     RoleCommand,       ShowCommand,           ShowShardsCommand,
+        StatusCommand,      TokenCommand,      TransferLeaderCommand, TruncateShardsCommand,
+        UpdateDataCommand,  UsageCommand,      UserCommand,           VersionCommand,
+        WatchCommand}) {
     commands.push_back(define());
   }
   for (Command& command : commands) {

@@ -128,6 +128,7 @@ Result<ShownPreview> ParsePreview(std::string_view body) {
   preview.has_delivered = http::JsonFlag(*object, "has-delivered");
   preview.keeps_files_because = JsonText(*object, "keeps-files-because");
   preview.warning = JsonText(*object, "warning");
+  if (object->contains("groups")) preview.groups = JsonNumber(*object, "groups");
   return preview;
 }
 

@@ -109,6 +109,7 @@ struct ShownPreview {
   bool has_delivered = false;  ///< False if the server does not say.
   std::string keeps_files_because;
   std::string warning;
+  std::optional<std::size_t> groups;  ///< Those that truncate-shards cuts, if the server says.
 };
 [[nodiscard]] Result<ShownPreview> ParsePreview(std::string_view body);
 

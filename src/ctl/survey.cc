@@ -229,4 +229,12 @@ std::string Count(std::size_t number, std::string_view what) {
          (number == 1 ? "" : "s");
 }
 
+Answer AskToLeave(Invocation& invocation, const std::string& address) {
+  const auto state = AskState(invocation, address);
+  if (!state || !state->is_member || state->members.size() != 1) {
+    return invocation.Post(address, "/leave", {}, 204);
+  }
+  return invocation.Post(address, "/remove", {{"httpAddr", state->members[0].http_address}}, 204);
+}
+
 }  // namespace almanac::ctl

@@ -67,6 +67,9 @@ struct Survey {
 };
 /// Of the cluster of the server at `asked`: why nothing can be changed.
 [[nodiscard]] std::string HasNoLeader(const std::string& asked);
+/// Lets the meta node at `address` leave. The last one is removed instead, because /leave cannot
+/// refuse to delete metadata that is still in use.
+[[nodiscard]] Answer AskToLeave(Invocation& invocation, const std::string& address);
 /// Of the last meta node: why it should not be removed.
 inline constexpr std::string_view kIsLastOne =
     "this is the last meta node, so removing it deletes all metadata";

@@ -28,6 +28,7 @@
 #include "server/tie_breaker/tie_breakers.h"
 #include "server/upgrade/upgrade_gate.h"
 #include "store/store.h"
+#include "supervisor/orders/minimum_keeper.h"
 #include "supervisor/orders/self_healer.h"
 
 namespace almanac::apps {
@@ -124,6 +125,7 @@ struct MetaNode::Parts {
   server::Leases leases;
   supervisor::JobStarter job_starter;
   supervisor::SelfHealer healer;
+  supervisor::MinimumKeeper minimum_keeper;
   server::ServerWatch servers;
   server::TieBreakers tie_breakers;
   server::ExpiryGuard expiries;
@@ -179,6 +181,9 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
       healer(config.shards.heal_after,
              {store, [this] { return membership.member().leadership().is_serving; },
               supervisor.census(), job_starter, env.clock}),
+      minimum_keeper(
+          store, [this] { return membership.member().leadership().is_serving; }, job_starter,
+          env.clock),
       servers({{membership.member(), store, peers, env.clock},
                announcements,
                supervisor.census(),
@@ -334,6 +339,7 @@ Result<Duration> MetaNode::Tick() {
   parts_->supervisor.Tick();
   parts_->leases.Tick();
   parts_->healer.Tick();
+  parts_->minimum_keeper.Tick();
   parts_->gossip.Tick(!parts_->membership.member().LeaderAddress().raft.empty());
   const Duration pause = parts_->PauseAfterTick();
   const std::lock_guard lock(parts_->mutex);

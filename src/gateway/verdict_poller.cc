@@ -112,6 +112,7 @@ http::ClientRequest VerdictPoller::RequestTo(const std::string& server,
   request.url = (env_.config.meta_tls ? "https://" : "http://") + server + "/read-verdict?" + query;
   request.deadline = env_.clock.Now() + kVerdictTimeout;
   request.max_response_bytes = kVerdictBytesMax;
+  if (env_.config.has_long_pool()) request.headers.Add(std::string(wire::kLongPoolHeader), "true");
   if (env_.config.meta_auth) {
     request.headers.Add("Authorization", credentials::InternalAuthorization(env_.config.meta_secret,
                                                                             env_.clock.WallNow()));

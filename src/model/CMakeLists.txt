@@ -20,7 +20,7 @@ almanac_library(model
     apply/apply_database_moves.cc apply/moving_groups.cc conditions/evidence.cc apply/evidence_rules.cc
     placement/capacity.cc placement/homes.cc apply/apply_homes.cc apply/home_rules.cc events/describe_homes.cc
     apply/apply_runners.cc queries/parse_reach.cc queries/query_access.cc queries/query_reach.cc
-    state_digest.cc apply/subscription_url.cc user.cc
+    directory_name.cc state_digest.cc apply/subscription_url.cc user.cc
   DEPS almanac_base)
 
 almanac_test(model_structures_test PROGRAM property_tests OPTIMIZED TIER slow PRESETS release asan tsan

@@ -98,4 +98,14 @@ std::shared_ptr<const Cluster> BootstrapCluster(const GroupId& group_id,
   return std::make_shared<const Cluster>(std::move(state), std::move(internal));
 }
 
+std::shared_ptr<const Cluster> FoundedCluster(const GroupId& group_id,
+                                              std::string self_http_address,
+                                              std::string self_raft_address) {
+  const auto bare = BootstrapCluster(group_id, std::move(self_http_address),
+                                     std::move(self_raft_address), kSupportedLevel);
+  PrivateState internal = bare->private_state();
+  internal.rules = std::make_shared<const PlacementRules>(DefaultRules());
+  return std::make_shared<const Cluster>(bare->public_state(), std::move(internal));
+}
+
 }  // namespace almanac::model

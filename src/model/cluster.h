@@ -125,4 +125,9 @@ class Cluster {
     const GroupId& group_id, std::string self_http_address, std::string self_raft_address,
     FeatureLevel level = FeatureLevel::kInitial);
 
+/// The state in which this program founds a cluster: at its own level, and with DefaultRules().
+[[nodiscard]] std::shared_ptr<const Cluster> FoundedCluster(const GroupId& group_id,
+                                                            std::string self_http_address,
+                                                            std::string self_raft_address);
+
 }  // namespace almanac::model

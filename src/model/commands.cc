@@ -18,6 +18,8 @@ int TypeNumber(const Command& command) {
 }
 
 FeatureLevel RequiredLevel(const Command& command) {
+  const auto* restore = std::get_if<RestorePlacement>(&command);
+  if (restore != nullptr && restore->rules.has_defaults()) return FeatureLevel::kDefaults;
   return std::visit(
       []<typename T>(const T&) {
         // AcquireLease has the highest type number of the first release.

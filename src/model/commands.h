@@ -283,6 +283,15 @@ struct TruncateShardGroups {
   std::int64_t timestamp = 0;  ///< Unix nanoseconds.
 };
 
+/// As TruncateShardGroups, but only for these groups.
+struct TruncateGroups {
+  static constexpr int kType = 1098;
+  static constexpr std::string_view kName = "TruncateGroups";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kDefaults;
+  std::int64_t timestamp = 0;
+  std::vector<ShardGroupId> groups{};
+};
+
 struct PruneShardGroups {
   static constexpr int kType = 32;
   static constexpr std::string_view kName = "PruneShardGroups";
@@ -410,7 +419,8 @@ using CommandVariant = std::variant<
     BeginRestore, HoldRestore, FinishRestore, AbortRestore, RecordBackup, RecordVerdicts, NoteNode,
     NoteLeader, NoteShards, GiveUpShards, RecordMerge, SetPlacementRule, SetHomes, RestorePlacement,
     SetMaintenance, RecordDisk, SettleCopies, HoldTask, MoveDatabase, PassLease, GrantQueries,
-    ForgetRunner, NoteFiles, NoteProcess, NoteCopies>;
+    ForgetRunner, NoteFiles, NoteProcess, NoteCopies, SetMinReplicas, SettleReplicas,
+    TruncateGroups>;
 
 /// Any command. Copies and moves are defined in commands.cc: the standard library instantiates
 /// thousands of functions for those of so large a variant, in each file that uses them.

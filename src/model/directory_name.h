@@ -17,4 +17,8 @@ namespace almanac::model {
          name.find_first_of(std::string_view("/\\\0", 3)) == std::string_view::npos;
 }
 
+/// Whether a data node also accepts the name in a statement, which needs printable characters.
+/// Apply() must not use this, because the result depends on a library's tables.
+[[nodiscard]] bool IsStatementName(std::string_view name);
+
 }  // namespace almanac::model

@@ -71,8 +71,8 @@ std::shared_ptr<const model::Cluster> NewCluster(model::PublicState state,
   state.index = std::max(state.index, MetaIndex(millis));
   state.max_shard_group_id = std::max(state.max_shard_group_id, ShardGroupId(millis));
   state.max_shard_id = std::max(state.max_shard_id, ShardId(millis));
-  const auto founded = model::BootstrapCluster(model::GroupId{}, target.http_address,
-                                               target.raft_address, model::kSupportedLevel);
+  const auto founded =
+      model::FoundedCluster(model::GroupId{}, target.http_address, target.raft_address);
   model::GroupId group{};
   random.Fill(std::as_writable_bytes(std::span(group)));
   state.meta_nodes = model::Ref<model::NodeList>(model::NodeList{});

@@ -148,6 +148,11 @@ std::shared_ptr<consensus::Consensus> Store::consensus() const {
   return consensus_;
 }
 
+std::vector<NodeId> Store::SilentDataNodes() const {
+  if (!settings_.silent_data_nodes) return {};
+  return settings_.silent_data_nodes(*view_.Load()->cluster);
+}
+
 void Store::Execute(std::string_view command, const model::Origin& origin, ExecuteDone done) {
   // Decoded here only to refuse what must not reach the log (contracts 25); the log carries the
   // bytes as they came.
@@ -167,8 +172,8 @@ void Store::Execute(std::string_view command, const model::Origin& origin, Execu
   // Contracts 6: the commands that depend on who votes, and on who is heard from, carry it; the
   // others needn't.
   if (std::holds_alternative<model::CreateNode>(*decoded)) context.voter_addresses = Voters();
-  if (std::holds_alternative<model::CreateShardGroup>(*decoded) && settings_.silent_data_nodes) {
-    context.silent_data_nodes = settings_.silent_data_nodes(*view_.Load()->cluster);
+  if (std::holds_alternative<model::CreateShardGroup>(*decoded)) {
+    context.silent_data_nodes = SilentDataNodes();
   }
   Propose(command, std::move(context), std::move(done));
 }

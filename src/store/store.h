@@ -102,6 +102,8 @@ class Store final : public consensus::StateMachine {
   /// Succeeds if the cluster has reached `level`. Otherwise the leader returns kPrecondition with
   /// the servers to upgrade; other servers, whose state may be stale, return kNotLeader.
   [[nodiscard]] Status CheckFeature(model::FeatureLevel level) const;
+  /// The data nodes that a new shard group would avoid now.
+  [[nodiscard]] std::vector<NodeId> SilentDataNodes() const;
   /// Whether this server is in a cluster that has not reached model::kFloorLevel.
   [[nodiscard]] bool is_below_floor() const;
   /// Fails as CheckFeature() does while that is so.

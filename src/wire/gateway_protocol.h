@@ -17,6 +17,10 @@ namespace almanac::wire {
 /// that changes when the node or the gateway restarts.
 inline constexpr std::string_view kGatewayHeader = "Almanac-Gateway";
 
+/// A gateway adds this header to its requests for a verdict if its node keeps idle connections for
+/// too long; see server::NodeConfig::has_long_pool().
+inline constexpr std::string_view kLongPoolHeader = "Almanac-Long-Pool";
+
 /// A new leader sends a request with this header to each node that has a gateway. The value is its
 /// HTTP address. The port has no authentication, so the gateway takes it only as a hint.
 inline constexpr std::string_view kLeaderHintHeader = "Almanac-Leader";

@@ -192,7 +192,7 @@ class Survey:
         self.ctl("placement together -db db", "placement spread -db db", "placement spread -db missing",
                  "maintenance start -dry-run {a}", "maintenance start -delay 0s {a}",
                  "maintenance start -wait 0s {b}", "maintenance end -delay 0s {a}", "maintenance start -wait 0s {root}")
-        self.request("POST", "/placement?rule=spread&db=db", "/placement",
+        self.request("POST", "/placement?rule=spread&db=db&force=true", "/placement",
                      "/maintenance?action=start&node={a}&dry-run=true", "/maintenance?action=start&node=1")
 
     def jobs(self):

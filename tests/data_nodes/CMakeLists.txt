@@ -50,6 +50,7 @@ endfunction()
 # answers/
 almanac_scenario(moving_answers_test TIMEOUT 1800 FAKE all REAL release)
 almanac_scenario(placement_test TIMEOUT 900 FAKE all REAL real)
+almanac_scenario(defaults_test TIMEOUT 600 FAKE slow REAL real)
 almanac_scenario(truncation_test TIMEOUT 120 FAKE quick REAL real)
 # The fake computes no query results.
 almanac_scenario(answers_test TIMEOUT 3600 REAL release)

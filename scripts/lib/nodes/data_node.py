@@ -103,6 +103,7 @@ class DataNode:
     """One data node: its directory, its addresses, and its process while it runs."""
 
     _stdin = subprocess.DEVNULL
+    pool_idle_time = "1m"
 
     def __init__(self, program: Program, root: str, settings: Settings | None = None,
                  addresses: tuple[str, str] | None = None) -> None:
@@ -131,7 +132,8 @@ class DataNode:
             "data": {"dir": self.data_dir, "wal-dir": os.path.join(self.root, "wal"), "query-log-enabled": False,
                      "index-version": settings.index},
             "coordinator": {"https-enabled": bool(certificate), "https-certificate": certificate,
-                            "https-private-key": key, "https-insecure-tls": bool(certificate)},
+                            "https-private-key": key, "https-insecure-tls": bool(certificate),
+                            "pool-max-idle-time": self.pool_idle_time},
             "hinted-handoff": {"dir": os.path.join(self.root, "hh"), "retry-max-interval": "1s",
                                "enabled": settings.handoff, **(QUICK_HANDOFF if settings.quick_handoff else {})},
             "http": {"bind-address": self.http, "auth-enabled": settings.auth, "log-enabled": False},

@@ -126,6 +126,7 @@ class GatedNode(DataNode):
     def __init__(self, bin_dir: str, program: Program, root: str, settings: Settings | None = None,
                  addresses: tuple[str, str] | None = None) -> None:
         super().__init__(program, root, settings, addresses)
+        self.pool_idle_time = "2s"
         self.gateway = Gateway(bin_dir, self)
         self._config = ""
 

@@ -19,12 +19,12 @@ Id CounterAbove(Id live, Id backup, std::uint64_t gap) {
 /// A restore leaves the shards with their present owners. Each database that is kept together
 /// therefore also keeps its present homes, the nodes that hold its shards.
 void KeepPresentHomes(const model::PlacementRules& live, model::PlacementRules* saved) {
-  for (model::DatabaseHomes& each : saved->databases) {
+  saved->EditEach([&](model::DatabaseHomes& each) {
     const model::DatabaseHomes* present = live.Find(each.database);
-    if (present == nullptr || present->homes.empty() || each.homes.empty()) continue;
+    if (present == nullptr || present->homes.empty() || each.homes.empty()) return;
     each.homes = present->homes;
     each.is_chosen = present->is_chosen;
-  }
+  });
 }
 
 }  // namespace

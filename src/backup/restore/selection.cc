@@ -69,18 +69,23 @@ class RestoreSelector {
   }
 
   /// Call it after the databases have been added.
-  void AddRules(const model::PlacementRules& saved) {
+  void AddRules(const model::PlacementRules& stored, const model::PublicState& state) {
+    const model::PlacementRules saved = model::WithDefaults(stored, state);
     const auto add = [&](const std::string& database, model::PlacementRule rule) {
       if (rule != model::PlacementRule::kUnset) selection_.rules.push_back({database, rule});
     };
     if (options_.is_cluster) {
       add("", saved.fallback);
-      for (const model::DatabaseHomes& each : saved.databases) add(each.database, each.rule);
+      saved.databases.ForEach(
+          [&](const model::DatabaseHomes& each) { add(each.database, each.rule); });
       return;
     }
     for (const model::RestoredDatabase& database : selection_.databases) {
-      if (saved.IsTogether(options_.database.empty() ? database.name : options_.database)) {
+      const std::string& name = options_.database.empty() ? database.name : options_.database;
+      if (saved.IsTogether(name)) {
         add(database.name, model::PlacementRule::kTogether);
+      } else if (model::IsSplit(*state.databases.Find(name))) {
+        add(database.name, model::PlacementRule::kSpread);
       }
     }
   }
@@ -149,7 +154,7 @@ Result<RestoreSelection> SelectForRestore(const wire::Backup& backup,
   if (options.database.empty()) selector.AddUsers(backup);
   for (const model::Command& extra : backup.extras) {
     if (const auto* placement = std::get_if<model::RestorePlacement>(&extra)) {
-      selector.AddRules(placement->rules);
+      selector.AddRules(placement->rules, backup.state);
     }
   }
   RestoreSelection selection = selector.Take();

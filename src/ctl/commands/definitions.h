@@ -25,6 +25,7 @@ namespace almanac::ctl {
 [[nodiscard]] Command LeaveCommand();
 [[nodiscard]] Command MaintenanceCommand();
 [[nodiscard]] Command ManualCommand();
+[[nodiscard]] Command MinReplicasCommand();
 [[nodiscard]] Command PlacementCommand();
 [[nodiscard]] Command RaftCommand();
 [[nodiscard]] Command RemoveDataCommand();

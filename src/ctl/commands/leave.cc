@@ -96,7 +96,7 @@ Left LeaveAsMetaNode(Invocation& invocation, const CommandFlags& flags,
         invocation.Run(address, "backup -strategy only-meta <dir>") + ")");
   }
   if (!Agrees(invocation, flags, "meta", address)) return "";
-  const auto left = invocation.Post(address, "/leave", {}, 204);
+  const auto left = AskToLeave(invocation, address);
   if (!left) return PrintFailure(invocation, Failed(invocation, left.error()).value());
   return address;
 }

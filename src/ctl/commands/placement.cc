@@ -1,10 +1,12 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-// influxd-ctl placement: shows and sets whether databases are spread or kept together.
+// influxd-ctl placement and min-replicas: where databases live, and how many replicas they have.
+#include <algorithm>
 #include <ostream>
 #include <string>
 #include <vector>
 
+#include "base/numbers.h"
 #include "base/text/lists.h"
 #include "ctl/command_line/own_flags.h"
 #include "ctl/commands/definitions.h"
@@ -24,6 +26,8 @@ struct PlacementFlags {
   std::string homes;
   bool only_if_new = false;
   bool is_dry_run = false;
+  bool is_forced = false;
+  bool is_for_inherited = false;
 };
 
 std::string ListOrDash(const boost::json::object& object, std::string_view key) {
@@ -38,7 +42,9 @@ void PrintPlacementNotes(Invocation& invocation, const boost::json::object& repl
   std::vector<std::string> lacking;
   std::vector<std::string> moving;
   std::vector<std::string> moving_split;
+  std::vector<std::string> divided;
   for (const boost::json::object& database : http::JsonObjects(reply, "databases")) {
+    if (http::JsonFlag(database, "divided")) divided.push_back(http::JsonText(database, "name"));
     if (database.contains("job")) {
       moving.push_back(http::JsonText(database, "name"));
       if (http::JsonFlag(database, "split")) moving_split.push_back(moving.back());
@@ -73,6 +79,13 @@ void PrintPlacementNotes(Invocation& invocation, const boost::json::object& repl
                      NameList("database", misplaced, kAdvisedDatabasesMax) + ", run `rebalance`",
                  invocation.out());
   }
+  if (!divided.empty()) {
+    PrintWrapped("Note: older shard groups of " +
+                     NameList("database", divided, kAdvisedDatabasesMax) +
+                     " have several shards, so SLIMIT and SOFFSET can return wrong series; see "
+                     "docs/placement.md#groups-with-several-shards",
+                 invocation.out());
+  }
   if (!spread.empty()) {
     PrintWrapped(
         split_note(spread) + "; to avoid that, run `placement together -db NAME`, then `rebalance`",
@@ -86,14 +99,18 @@ CommandResult ListPlacement(JobClient& client, const PlacementFlags& flags) {
   if (!reply) return tl::unexpected(reply.error());
   Invocation& invocation = client.invocation();
   invocation.SetAnswer(boost::json::serialize(*reply));
-  std::vector<TableRow> rows = {{"Database", "Rule", "Split", "Homes", "Nodes"}};
+  std::vector<TableRow> rows = {{"Database", "Rule", "Split", "Homes", "Nodes", "Replicas"}};
   for (const boost::json::object& database : http::JsonObjects(*reply, "databases")) {
+    std::vector<std::string> replicas;
+    for (const std::uint64_t count : http::JsonNumbers(database, "replicas")) {
+      replicas.push_back(std::to_string(count));
+    }
     rows.push_back(
         {http::JsonText(database, "name"),
          http::JsonText(database, "rule") + (http::JsonFlag(database, "exception") ? " (own)" : ""),
          http::JsonFlag(database, "split") ? "yes" : "no",
          ListOrDash(database, "homes") + (http::JsonFlag(database, "chosen") ? " (chosen)" : ""),
-         ListOrDash(database, "nodes")});
+         ListOrDash(database, "nodes"), replicas.empty() ? "-" : FormatList(replicas, ",")});
   }
   invocation.out() << "Placement\n==========\n";
   PrintSpaceTable(rows, invocation.out());
@@ -108,6 +125,7 @@ CommandResult SetPlacement(JobClient& client, const PlacementFlags& flags,
   FormFields form = {{"rule", rule}};
   if (!flags.database.empty()) form.emplace_back("db", flags.database);
   if (!flags.homes.empty()) form.emplace_back("on", flags.homes);
+  if (flags.is_forced) form.emplace_back("force", "true");
   if (flags.only_if_new) form.emplace_back("if-new", "true");
   if (flags.is_dry_run) form.emplace_back("dry-run", "true");
   const JsonReply reply = client.Post("/placement", std::move(form));
@@ -157,7 +175,88 @@ CommandResult RunPlacement(Invocation& invocation, const CommandFlags& all_flags
   return rule.empty() ? ListPlacement(client, flags) : SetPlacement(client, flags, rule);
 }
 
+CommandResult ListMinReplicas(JobClient& client, const PlacementFlags& flags) {
+  const JsonReply reply = client.Get(
+      flags.database.empty() ? "/placement" : "/placement?db=" + http::Escape(flags.database));
+  if (!reply) return tl::unexpected(reply.error());
+  Invocation& invocation = client.invocation();
+  invocation.SetAnswer(boost::json::serialize(*reply));
+  // A server of an earlier release has no minimum.
+  const std::uint64_t minimum =
+      std::max<std::uint64_t>(http::JsonNumber(*reply, "min-replicas"), 1);
+  invocation.out() << "Minimum of replicas: " << minimum << "\n";
+  std::vector<TableRow> rows = {{"Exception", "Minimum", "Inherited"}};
+  for (const boost::json::object& database : http::JsonObjects(*reply, "databases")) {
+    if (!http::JsonFlag(database, "own-minimum")) continue;
+    rows.push_back({http::JsonText(database, "name"),
+                    std::to_string(http::JsonNumber(database, "min-replicas")),
+                    http::JsonFlag(database, "inherited-minimum") ? "yes" : "no"});
+  }
+  if (rows.size() == 1) return {};
+  invocation.out() << "\n";
+  PrintSpaceTable(rows, invocation.out());
+  return {};
+}
+
+CommandResult RunMinReplicas(Invocation& invocation, const CommandFlags& all_flags,
+                             const Arguments& arguments) {
+  const auto& flags = OwnFlags<PlacementFlags>(all_flags);
+  if (arguments.size() > 1 || (arguments.empty() && flags.is_for_inherited)) {
+    return JobUsageError("expected one number, or default");
+  }
+  if (flags.is_for_inherited && !flags.database.empty()) {
+    return JobUsageError("-inherited excludes -db");
+  }
+  JobClient client(invocation);
+  if (arguments.empty()) return ListMinReplicas(client, flags);
+  FormFields form = {{"replicas", arguments.front()}};
+  if (!flags.database.empty()) form.emplace_back("db", flags.database);
+  if (flags.is_for_inherited) form.emplace_back("inherited", "true");
+  if (flags.is_dry_run) form.emplace_back("dry-run", "true");
+  const JsonReply reply = client.Post("/min-replicas", std::move(form));
+  if (!reply) return tl::unexpected(reply.error());
+  invocation.SetAnswer(boost::json::serialize(*reply));
+  if (flags.is_for_inherited && !http::JsonFlag(*reply, "stored")) {
+    invocation.out() << "Nothing was changed: no database has an inherited exception\n";
+    return {};
+  }
+  std::string subject = "The minimum of replicas";
+  std::uint64_t minimum = http::JsonNumber(*reply, "min-replicas");
+  const std::vector<boost::json::object> databases = http::JsonObjects(*reply, "databases");
+  if (flags.is_for_inherited) {
+    subject += " of the databases with an inherited exception";
+    minimum = ParseUnsigned(arguments.front()).value_or(minimum);
+  } else if (!flags.database.empty() && !databases.empty()) {
+    subject += " of database " + flags.database;
+    minimum = http::JsonNumber(databases.front(), "min-replicas");
+  }
+  PrintWrapped(subject + (flags.is_dry_run ? " would be " : " is ") + std::to_string(minimum),
+               invocation.out());
+  PrintWrapped(minimum == 1
+                   ? "Note: with one replica, a lost disk loses points; `rebalance` removes "
+                     "the replicas that a policy does not ask for"
+                   : "Note: the leader adds the replicas that existing shards lack; see `jobs`",
+               invocation.out());
+  if (flags.is_dry_run) invocation.out() << "Dry run: nothing was changed\n";
+  return {};
+}
+
 }  // namespace
+
+Command MinReplicasCommand() {
+  return {
+      .name = "min-replicas",
+      .arguments = "[<number>|default]",
+      .summary = "show or set how many replicas each shard has at least",
+      .flags = {{"db", "name", "only this database, as an exception",
+                 OwnFlag<&PlacementFlags::database>},
+                {"dry-run", "", "change nothing", OwnFlag<&PlacementFlags::is_dry_run>},
+                {"inherited", "", "all databases that an upgrade or import has left one replica",
+                 OwnFlag<&PlacementFlags::is_for_inherited>}},
+      .run = RunMinReplicas,
+      .is_ours = true,
+      .refuses_empty_values = true};
+}
 
 Command PlacementCommand() {
   return {.name = "placement",
@@ -166,6 +265,8 @@ Command PlacementCommand() {
           .flags = {{"db", "name", "only this database, instead of the cluster's default",
                      OwnFlag<&PlacementFlags::database>},
                     {"dry-run", "", "change nothing", OwnFlag<&PlacementFlags::is_dry_run>},
+                    {"force", "", "spread even if a data node has no gateway",
+                     OwnFlag<&PlacementFlags::is_forced>},
                     {"if-new", "", "only in a cluster without rules and databases",
                      OwnFlag<&PlacementFlags::only_if_new>},
                     {"on", "nodes", "the homes: TCP addresses or ids, between commas",

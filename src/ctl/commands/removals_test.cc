@@ -135,6 +135,7 @@ TEST(CtlRemoveMeta, WarnsPeopleThatTheLastOneTakesAllMetadataAlong) {
       "warning: this is the last meta node, so removing it deletes all metadata\n";
   meta.Set("/status", 200, R"({"nodeType":"meta","leader":"a:8089"})");
   meta.Set("/leave", 204);
+  meta.Set("/remove", 204);
   meta.Set("/debug/state", 200, StateOf({"127.0.0.2"}));
   const Ran asked = CallAsPerson("influxd-ctl", {"remove-meta", meta.address()});
   EXPECT_TRUE(asked.err.starts_with(warning)) << asked.err;

@@ -94,7 +94,7 @@ CommandResult RemoveLive(Invocation& invocation, const std::string& address) {
     if (!is_member) return tl::unexpected(is_member.error());
     if (!*is_member) return OperationError(address + " is not part of a cluster");
   }
-  if (const auto left = invocation.Post(address, "/leave", {}, 204); !left) {
+  if (const auto left = AskToLeave(invocation, address); !left) {
     return Failed(invocation, left.error());
   }
   return {};

@@ -57,7 +57,7 @@ bool HasAccess(std::string_view extras) {
 /// The encoded extras, divided into the parts that a restore reports separately.
 struct ComparedExtras {
   std::string labels_and_roles;
-  model::PlacementRules rules;  ///< Without the homes.
+  model::PlacementRules rules;  ///< Only what an operator has set.
 };
 
 ComparedExtras ForComparison(const std::string& extras) {
@@ -68,10 +68,13 @@ ComparedExtras ForComparison(const std::string& extras) {
     auto* placement = std::get_if<model::RestorePlacement>(&command);
     if (placement != nullptr) rules = std::exchange(placement->rules, {});
   }
-  for (model::DatabaseHomes& each : rules.databases) each = {each.database, each.rule};
-  std::erase_if(rules.databases, [](const model::DatabaseHomes& each) {
-    return each.rule == model::PlacementRule::kUnset;
+  rules.EditEach([](model::DatabaseHomes& each) {
+    each = {.database = each.database,
+            .rule = each.rule,
+            .min_replicas = each.is_inherited ? 0 : each.min_replicas};
   });
+  rules.default_rule = model::PlacementRule::kUnset;
+  if (rules.min_replicas == model::kDefaultMinReplicas) rules.min_replicas = 0;
   return {wire::EncodeBackupExtras(*commands), std::move(rules)};
 }
 
@@ -265,7 +268,7 @@ class RestoreRun {
     const bool has_extras = live_.is_almanac && !(extras_.empty() && live_extras_.empty());
     const auto index = has_extras ? Post("/restore", extras_ + wire::EncodeData(*state))
                                   : Execute(model::SetData{state});
-    if (index && !live_.is_almanac && !extras_.empty()) {
+    if (index && !live_.is_almanac && !ForComparison(extras_).labels_and_roles.empty()) {
       invocation_.Warn("node labels and roles were not restored, because " + live_.server +
                        " is not an Almanac server");
     }

@@ -80,14 +80,24 @@ CommandResult RemoveShard(Invocation& invocation, const CommandFlags& flags,
 CommandResult TruncateShards(Invocation& invocation, const CommandFlags& flags,
                              const Arguments& /*arguments*/) {
   const std::string delay = FormatGoDuration(flags.delay);
-  const auto truncated = invocation.Ask({.method = "POST",
-                                         .address = kCluster,
-                                         .path = "/truncate-shards",
-                                         .form = {{"delay", delay}},
-                                         .expected = 204,
-                                         .always_warns = true});
+  // A server that does not know `db` would cut every database.
+  if (!flags.database.empty()) {
+    const auto plan = PlanTruncateShards(invocation, flags, {});
+    if (!plan) return tl::unexpected(plan.error());
+  }
+  const auto truncated = invocation.Send({.method = "POST",
+                                          .address = kCluster,
+                                          .path = "/truncate-shards",
+                                          .form = TruncationForm(flags),
+                                          .expected = 204,
+                                          .always_warns = true});
   if (!truncated) return Failed(invocation, truncated.error());
-  invocation.Report("Truncated shards.", JsonObject().Text("delay", delay));
+  const bool is_unchanged = truncated->headers.Get("Almanac-Unchanged").has_value();
+  JsonObject answer;
+  answer.Text("delay", delay);
+  if (is_unchanged) answer.Flag("unchanged", true);
+  invocation.Report(is_unchanged ? "No shard group needs to be truncated." : "Truncated shards.",
+                    answer);
   return {};
 }
 
@@ -149,12 +159,18 @@ Command RemoveShardCommand() {
 
 Command TruncateShardsCommand() {
   static constexpr Change kChange{.check = CheckNoArguments, .plan = PlanTruncateShards};
-  return {.name = "truncate-shards",
-          .summary = "end the current shard groups, so that later writes go to new ones",
-          .flags = {{"delay", "duration", "end them this long from now (default 1m0s)",
-                     &CommandFlags::delay}},
-          .run = TruncateShards,
-          .change = &kChange};
+  return {
+      .name = "truncate-shards",
+      .summary = "end the current shard groups, so that later writes go to new ones",
+      .flags = {{"db", "name", "only those of this database", &CommandFlags::database},
+                {"delay", "duration", "end them this long from now (default 1m0s)",
+                 &CommandFlags::delay},
+                {"force", "", "also if that changes no owner, or can double the results of a query",
+                 &CommandFlags::force}},
+      .run = TruncateShards,
+      .change = &kChange,
+      .unrecorded_flags = {"-db", "-force"},
+      .refuses_empty_values = true};
 }
 
 }  // namespace almanac::ctl

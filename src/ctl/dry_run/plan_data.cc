@@ -268,6 +268,13 @@ PlanResult PlanRemoveShard(Invocation& invocation, const CommandFlags& flags,
   return WithRefusal(plan, *preview);
 }
 
+FormFields TruncationForm(const CommandFlags& flags) {
+  FormFields form = {{"delay", FormatGoDuration(flags.delay)}};
+  if (!flags.database.empty()) form.emplace_back("db", flags.database);
+  if (flags.force) form.emplace_back("force", "true");
+  return form;
+}
+
 PlanResult PlanTruncateShards(Invocation& invocation, const CommandFlags& flags,
                               const Arguments& /*arguments*/) {
   auto facts = Gather(invocation);
@@ -284,13 +291,20 @@ PlanResult PlanTruncateShards(Invocation& invocation, const CommandFlags& flags,
     const bool ends_later = end && *end && (*end)->unix_nanos > when.unix_nanos;
     if (ends_later && !is_cut) groups.insert(shard.shard_group_id);
   };
-  const CommandResult visited = VisitShards(invocation, kCluster, count);
+  FormFields form = TruncationForm(flags);
+  form.emplace_back("command", "truncate-shards");
+  const auto preview = AskPreview(invocation, form);
+  // The reference has no preview, cuts every group, and never refuses the command.
+  const std::optional<std::size_t> chosen = preview ? preview->groups : std::nullopt;
+  if (!chosen && !flags.database.empty()) {
+    return preview ? OperationError("-db needs meta servers of version 0.12.0 or later")
+                   : tl::unexpected(preview.error());
+  }
+  const CommandResult visited = chosen ? CommandResult() : VisitShards(invocation, kCluster, count);
   if (!visited) return tl::unexpected(visited.error());
-  facts->plan.would.push_back("end " + Count(groups.size(), "shard group") + " at " +
-                              FormatGoTime(when) + "; a group that starts later ends at its start");
-  // The reference has no preview, and never refuses the command.
-  const auto preview = AskPreview(
-      invocation, {{"command", "truncate-shards"}, {"delay", FormatGoDuration(flags.delay)}});
+  facts->plan.would.push_back("end " + Count(chosen.value_or(groups.size()), "shard group") +
+                              " at " + FormatGoTime(when) +
+                              "; a group that starts later ends at its start");
   if (preview && !preview->warning.empty())
     facts->plan.would.push_back("warn that " + preview->warning);
   return preview ? WithRefusal(facts->plan, *preview) : facts->plan;

@@ -29,6 +29,8 @@ PlanResult PlanRemoveShard(Invocation& invocation, const CommandFlags& flags,
                            const Arguments& arguments);
 PlanResult PlanTransferLeader(Invocation& invocation, const CommandFlags& flags,
                               const Arguments& arguments);
+/// The parameters that `truncate-shards` and its dry run share.
+[[nodiscard]] FormFields TruncationForm(const CommandFlags& flags);
 PlanResult PlanTruncateShards(Invocation& invocation, const CommandFlags& flags,
                               const Arguments& arguments);
 PlanResult PlanUpdateData(Invocation& invocation, const CommandFlags& flags,

@@ -79,8 +79,10 @@ tl::expected<backup::RestoreOptions, CommandError> RestoreOptionsOf(const Comman
     return UsageError("-set-aside needs -db and -newdb");
   }
   for (const std::string& name : {options.new_database, options.new_policy}) {
-    if (name.empty() || model::IsDirectoryName(name)) continue;
-    return UsageError("\"" + name + "\" cannot be the name of a database or retention policy");
+    if (name.empty() || model::IsStatementName(name)) continue;
+    return UsageError("\"" + name +
+                      "\" cannot be the name of a database or retention policy; a name must be "
+                      "printable, without a slash or backslash");
   }
   if (!flags.new_replicas.empty()) {
     const std::uint64_t replicas = ParseUnsigned(flags.new_replicas).value_or(0);

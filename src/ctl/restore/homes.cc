@@ -53,14 +53,14 @@ std::vector<PossibleHome> ReadPossibleHomes(const boost::json::object& reply,
 /// The selected databases that are kept together and have points, the largest first.
 std::vector<SizedDatabase> MeasureDatabasesKeptTogether(
     const backup::SavedBackup& saved, const backup::RestoreSelection& selection,
-    const std::function<bool(const std::string&)>& is_together) {
+    const RestoreTarget& target, const std::function<bool(const std::string&)>& is_together) {
   std::vector<SizedDatabase> sized;
   for (const model::RestoredDatabase& database : selection.databases) {
     if (!is_together(database.name)) continue;
     SizedDatabase next{database.name};
     const std::span one(&database, 1);
     model::ForEachRestoredShard(one, [&](auto&, auto& policy, const model::RestoredShard& shard) {
-      next.replicas = std::max<std::size_t>(next.replicas, policy.replica_n);
+      next.replicas = std::max<std::size_t>(next.replicas, target.ReplicasOf(database, policy));
       const auto found = saved.archives.find(shard.source);
       if (found != saved.archives.end()) next.bytes += backup::TarBytesOf(found->second);
     });
@@ -99,9 +99,9 @@ std::vector<NodeId> ReserveHomes(const SizedDatabase& database, std::vector<Poss
 }
 
 /// Whether the rule `spread` would give some shards of a policy different owners.
-bool WouldSpreadingSplit(const model::RestoredDatabase& database, std::size_t nodes) {
+bool WouldSpreadingSplit(const model::RestoredDatabase& database, const RestoreTarget& target) {
   return std::ranges::any_of(database.policies, [&](const model::RestoredPolicy& policy) {
-    return policy.replica_n < nodes;
+    return target.ReplicasOf(database, policy) < target.nodes.size();
   });
 }
 
@@ -119,9 +119,10 @@ model::PlacementRule RestorePlacementPlanner::PlannedRule(const model::Placement
 
 bool RestorePlacementPlanner::WillBeTogether(const model::PlacementRules& stored,
                                              const std::string& database) const {
-  const model::PlacementRule own = PlannedRule(stored, database);
-  return (own == model::PlacementRule::kUnset ? PlannedRule(stored, "") : own) ==
-         model::PlacementRule::kTogether;
+  model::PlacementRule rule = PlannedRule(stored, database);
+  if (rule == model::PlacementRule::kUnset) rule = PlannedRule(stored, "");
+  if (rule == model::PlacementRule::kUnset) rule = stored.ClusterRule();
+  return rule == model::PlacementRule::kTogether;
 }
 
 void RestorePlacementPlanner::WarnOfNewSplits(const backup::SavedBackup& saved,
@@ -141,7 +142,7 @@ void RestorePlacementPlanner::WarnOfNewSplits(const backup::SavedBackup& saved,
       return each.database == name && each.rule == model::PlacementRule::kTogether;
     });
     if (was_together || WillBeTogether(target.rules, name) || before == nullptr ||
-        model::IsSplit(*before) || !WouldSpreadingSplit(database, target.nodes.size())) {
+        model::IsSplit(*before) || !WouldSpreadingSplit(database, target)) {
       continue;
     }
     names.push_back(name);
@@ -166,6 +167,7 @@ CommandResult RestorePlacementPlanner::ChooseRules(const backup::RestoreSelectio
   for (const model::SetPlacementRule& saved : selection.rules) {
     const std::string& name = saved.database;
     const model::PlacementRule earlier = PlannedRule(target.rules, name);
+    if (!is_cluster && earlier == kUnset && saved.rule == target.rules.ClusterRule()) continue;
     if (is_cluster || (earlier == kUnset && target.rules.fallback == kUnset)) {
       changes_[name] = {earlier, saved.rule};
       review->would.push_back((name.empty() ? "set the cluster's placement rule"
@@ -175,7 +177,8 @@ CommandResult RestorePlacementPlanner::ChooseRules(const backup::RestoreSelectio
     }
     const auto database =
         std::ranges::find(selection.databases, name, &model::RestoredDatabase::name);
-    if (target.rules.IsTogether(name) || !WouldSpreadingSplit(*database, target.nodes.size()))
+    if (saved.rule != model::PlacementRule::kTogether || target.rules.IsTogether(name) ||
+        !WouldSpreadingSplit(*database, target))
       continue;
     review->warnings.push_back(
         "the backup kept database " + name +
@@ -194,7 +197,7 @@ CommandResult RestorePlacementPlanner::Choose(const backup::SavedBackup& saved,
   if (CommandResult chosen = ChooseRules(selection, target, review); !chosen) return chosen;
   WarnOfNewSplits(saved, selection, target, review);
   const std::vector<SizedDatabase> databases = MeasureDatabasesKeptTogether(
-      saved, selection,
+      saved, selection, target,
       [&](const std::string& name) { return WillBeTogether(target.rules, name); });
   if (databases.empty()) return {};
   const JsonReply reply = JobClient(invocation_).Get("/placement");

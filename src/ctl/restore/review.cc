@@ -55,17 +55,23 @@ void ReviewArchives(const backup::SavedBackup& saved, const backup::RestoreSelec
   review.source = std::to_string(source.Finish().value);
 }
 
-/// A single InfluxDB has one replica of everything, and a restore keeps that unless -newrf is set.
+/// A single InfluxDB has one replica of everything, which the cluster's minimum may raise.
 void ReviewReplicas(const backup::RestoreSelection& selection, const RestoreTarget& target,
                     RestoreReview& review) {
-  if (selection.options.replicas || target.nodes.size() < 2) return;
   std::vector<std::string> names;
+  std::vector<std::string> raised;
   for (const model::RestoredDatabase& database : selection.databases) {
     for (const model::RestoredPolicy& policy : database.policies) {
-      if (policy.replica_n < 2) names.push_back(database.name + "." + policy.name);
+      const std::uint32_t replicas = target.ReplicasOf(database, policy);
+      if (replicas < 2) names.push_back(database.name + "." + policy.name);
+      if (replicas > policy.replica_n) raised.push_back(database.name + "." + policy.name);
     }
   }
-  if (names.empty()) return;
+  if (!raised.empty()) {
+    review.would.push_back("give " + AbridgeList(raised, kSinglePoliciesNamedMax) +
+                           " the cluster's minimum of replicas; see `min-replicas`");
+  }
+  if (names.empty() || selection.options.replicas || target.nodes.size() < 2) return;
   review.would.push_back("keep only one replica of " + AbridgeList(names, kSinglePoliciesNamedMax) +
                          ", so a lost disk loses points; for two replicas, add -newrf 2");
 }
@@ -150,9 +156,10 @@ void ReviewNames(const backup::SavedBackup& saved, const backup::RestoreSelectio
 void ReviewNodes(const backup::RestoreSelection& selection, const RestoreTarget& target,
                  RestoreReview& review) {
   std::size_t replicas = 0;
-  model::ForEachRestoredShard(selection.databases, [&](auto&, const auto& policy, auto&) {
-    replicas = std::max<std::size_t>(replicas, policy.replica_n);
-  });
+  model::ForEachRestoredShard(
+      selection.databases, [&](const auto& database, const auto& policy, auto&) {
+        replicas = std::max<std::size_t>(replicas, target.ReplicasOf(database, policy));
+      });
   if (replicas == 0) return;
   if (target.nodes.empty()) {
     review.against.push_back({false, "the cluster has no data nodes", "add one with add-data"});

@@ -29,6 +29,11 @@ struct RestoreTarget {
   model::PlacementRules rules;
   backup::TargetNodes nodes;
   std::vector<ShownRestore> open;
+
+  [[nodiscard]] std::uint32_t ReplicasOf(const model::RestoredDatabase& database,
+                                         const model::RestoredPolicy& policy) const {
+    return rules.ReplicasOf(database.name, policy.replica_n, nodes.size());
+  }
 };
 
 struct RestoreReview {

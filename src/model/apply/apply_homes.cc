@@ -14,6 +14,7 @@
 #include "model/apply/apply_to.h"
 #include "model/apply/home_rules.h"
 #include "model/apply/rejections.h"
+#include "model/apply/shard_group_rules.h"
 #include "model/backups/restores.h"
 #include "model/jobs/barrier_database.h"
 #include "model/lookups.h"
@@ -40,10 +41,13 @@ bool IsPlaceable(const Draft& draft, const std::string& database) {
 }
 
 bool HasRulesOrUserDatabases(const Draft& draft) {
-  return draft.internal.rules != nullptr ||
-         draft.state.databases.ForEachUntil([](Ordinal, const Database& database) {
-           return database.name != kInternalDatabase && !IsBarrier(database);
-         });
+  const PlacementRules& rules = RulesOf(draft.internal);
+  return rules.fallback != PlacementRule::kUnset || !rules.databases.empty() ||
+         HasUserDatabases(draft.state);
+}
+
+Outcome TooManyReplicas() {
+  return Rejected("the minimum of replicas must not exceed " + std::to_string(kMinReplicasMax));
 }
 
 Outcome CheckPlacementRule(const Draft& draft, const SetPlacementRule& command) {
@@ -63,11 +67,11 @@ Outcome CheckPlacementRule(const Draft& draft, const SetPlacementRule& command) 
       IsPlaceable(draft, command.database)) {
     return {};
   }
-  const auto in_advance =
-      std::ranges::count_if(RulesOf(draft.internal).databases, [&](const DatabaseHomes& each) {
-        return each.database != command.database && !IsPlaceable(draft, each.database);
-      });
-  if (static_cast<std::size_t>(in_advance) < kRulesInAdvanceMax) return {};
+  std::size_t in_advance = 0;
+  RulesOf(draft.internal).databases.ForEach([&](const DatabaseHomes& each) {
+    if (each.database != command.database && !IsPlaceable(draft, each.database)) ++in_advance;
+  });
+  if (in_advance < kRulesInAdvanceMax) return {};
   return Rejected("too many rules for databases that do not exist: the limit is " +
                   std::to_string(kRulesInAdvanceMax));
 }
@@ -81,14 +85,16 @@ Outcome ApplyTo(Draft& draft, const SetPlacementRule& command, const EntryContex
   PlacementRules rules = RulesOf(draft.internal);
   if (command.database.empty()) {
     rules.fallback = command.rule;
+    rules.EditEach([](DatabaseHomes&) {});
   } else {
-    DatabaseHomes& entry = EditableHomes(rules, command.database);
+    DatabaseHomes entry = rules.EntryOf(command.database);
     entry.rule = command.rule;
     entry.is_chosen = !command.homes.empty();
     if (entry.is_chosen) entry.homes = command.homes;
     if (command.rule == PlacementRule::kUnset && !IsPlaceable(draft, command.database)) {
       entry.homes.clear();
     }
+    rules.Put(std::move(entry));
   }
   StoreRules(draft, std::move(rules));
   return {"", 1};
@@ -99,46 +105,117 @@ Outcome ApplyTo(Draft& draft, const SetHomes& command, const EntryContext&) {
   PlacementRules rules = RulesOf(draft.internal);
   for (const DatabaseHomes& each : command.databases) {
     if (!IsPlaceable(draft, each.database)) continue;
-    std::vector<NodeId>& homes = EditableHomes(rules, each.database).homes;
-    homes = each.homes;
-    KeepKnownHomes(draft, homes);
+    DatabaseHomes entry = rules.EntryOf(each.database);
+    entry.homes = each.homes;
+    KeepKnownHomes(draft, entry.homes);
+    rules.Put(std::move(entry));
   }
   StoreRules(draft, std::move(rules));
   return {};
 }
 
 Outcome ApplyTo(Draft& draft, const RestorePlacement& command, const EntryContext&) {
-  PlacementRules rules{.fallback = command.rules.fallback};
-  if (rules.fallback > PlacementRule::kTogether) return Rejected("unknown placement rule");
-  for (const DatabaseHomes& each : command.rules.databases) {
-    if (each.rule > PlacementRule::kTogether) return Rejected("unknown placement rule");
-    if (!IsPlaceable(draft, each.database)) continue;
-    DatabaseHomes& entry = EditableHomes(rules, each.database);
-    entry = each;
-    KeepKnownHomes(draft, entry.homes);
+  PlacementRules rules = command.rules;
+  PlacementRule highest = std::max(rules.fallback, rules.default_rule);
+  std::uint32_t most = rules.min_replicas;
+  rules.EditEach([&](DatabaseHomes& each) {
+    highest = std::max(highest, each.rule);
+    most = std::max(most, each.min_replicas);
+    if (!IsPlaceable(draft, each.database)) each = {each.database};
+    if (!rules.has_defaults()) each.min_replicas = 0;
+    KeepKnownHomes(draft, each.homes);
+  });
+  if (highest > PlacementRule::kTogether) return Rejected("unknown placement rule");
+  if (most > kMinReplicasMax) return TooManyReplicas();
+  const PlacementRules& present = RulesOf(draft.internal);
+  rules.unsettled_raises = present.unsettled_raises;
+  if (!rules.has_defaults()) {
+    rules.default_rule = PlacementRule::kUnset;
+    if (draft.internal.feature_level >= FeatureLevel::kDefaults) {
+      rules = WithDefaults(std::move(rules), draft.state);
+      if (present.has_defaults()) rules.min_replicas = present.min_replicas;
+    }
   }
   StoreRules(draft, std::move(rules));
   return {};
 }
 
+Outcome ApplyTo(Draft& draft, const SetMinReplicas& command, const EntryContext&) {
+  if (command.replicas > kMinReplicasMax) return TooManyReplicas();
+  const PlacementRules before = RulesOf(draft.internal);
+  PlacementRules rules = before;
+  if (!rules.has_defaults()) rules.min_replicas = 1;
+  bool has_risen = false;
+  std::uint64_t changed = 0;
+  const auto set = [&](DatabaseHomes& entry) {
+    if (entry.min_replicas != command.replicas || entry.is_inherited) ++changed;
+    const std::uint32_t wanted = command.replicas != 0 ? command.replicas : rules.min_replicas;
+    has_risen = has_risen || wanted > before.MinReplicasOf(entry.database);
+    entry.min_replicas = command.replicas;
+    entry.is_inherited = false;
+  };
+  if (command.is_for_inherited) {
+    rules.EditEach([&](DatabaseHomes& each) {
+      if (each.is_inherited) set(each);
+    });
+  } else if (command.database.empty()) {
+    rules.min_replicas = command.replicas != 0 ? command.replicas : kDefaultMinReplicas;
+    has_risen = rules.min_replicas > std::max(before.min_replicas, 1U);
+    changed = rules.min_replicas != before.min_replicas ? 1 : 0;
+  } else if (command.database == kInternalDatabase) {
+    return Rejected("database \"_internal\" has no minimum of replicas");
+  } else if (!IsPlaceable(draft, command.database)) {
+    return Rejected("database not found: " + command.database);
+  } else {
+    DatabaseHomes entry = rules.EntryOf(command.database);
+    set(entry);
+    rules.Put(std::move(entry));
+  }
+  StoreRules(draft, std::move(rules));
+  if (has_risen) NoteRaisedMinimum(draft);
+  return {"", changed};
+}
+
+Outcome ApplyTo(Draft& draft, const SettleReplicas& command, const EntryContext&) {
+  PlacementRules rules = RulesOf(draft.internal);
+  if (rules.unsettled_raises == command.raises) rules.unsettled_raises = 0;
+  StoreRules(draft, std::move(rules));
+  return {};
+}
+
+void NoteAddedDataNode(Draft& draft) {
+  const PlacementRules& rules = RulesOf(draft.internal);
+  if (!rules.has_defaults()) return;
+  std::uint32_t most = rules.min_replicas;
+  rules.databases.ForEach(
+      [&](const DatabaseHomes& each) { most = std::max(most, each.min_replicas); });
+  const std::vector<Node>& nodes = draft.state.data_nodes->nodes;
+  if (WithoutDraining(nodes, PlacementOf(draft.internal)).size() <= most) NoteRaisedMinimum(draft);
+}
+
+void AdoptDefaults(Draft& draft) {
+  StoreRules(draft, WithDefaults(RulesOf(draft.internal), draft.state));
+}
+
 void ForgetHomesOf(Draft& draft, const std::string& database) {
   if (RulesOf(draft.internal).Find(database) == nullptr) return;
   PlacementRules rules = RulesOf(draft.internal);
-  EditableHomes(rules, database) = DatabaseHomes{.database = database};
+  rules.databases.Erase(database);
   StoreRules(draft, std::move(rules));
 }
 
 void DropHome(Draft& draft, NodeId node) {
   PlacementRules rules = RulesOf(draft.internal);
-  for (DatabaseHomes& each : rules.databases) std::erase(each.homes, node);
+  rules.EditEach([&](DatabaseHomes& each) { std::erase(each.homes, node); });
   StoreRules(draft, std::move(rules));
 }
 
 void PruneRulesAfterSetData(Draft& draft) {
   PlacementRules rules = RulesOf(draft.internal);
-  std::erase_if(rules.databases,
-                [&](const DatabaseHomes& each) { return !IsPlaceable(draft, each.database); });
-  for (DatabaseHomes& each : rules.databases) KeepKnownHomes(draft, each.homes);
+  rules.EditEach([&](DatabaseHomes& each) {
+    if (!IsPlaceable(draft, each.database)) each = {each.database};
+    KeepKnownHomes(draft, each.homes);
+  });
   StoreRules(draft, std::move(rules));
 }
 

@@ -84,6 +84,10 @@ Outcome ApplyTo(Draft& draft, const ForgetMember& command, const EntryContext&) 
 // lacks the level stops at this entry whatever its outcome.
 Outcome ApplyTo(Draft& draft, const RaiseFeatureLevel& command, const EntryContext&) {
   if (command.level > kSupportedLevel) return Rejected(text::kUnknownLevel);
+  if (draft.internal.feature_level < FeatureLevel::kDefaults &&
+      command.level >= FeatureLevel::kDefaults) {
+    AdoptDefaults(draft);
+  }
   draft.internal.feature_level = std::max(draft.internal.feature_level, command.level);
   return {};
 }

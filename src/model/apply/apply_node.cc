@@ -170,6 +170,7 @@ Outcome ApplyTo(Draft& draft, const CreateDataNode& command, const EntryContext&
   if (!AddDataNode(draft.state, command.http_address, command.tcp_address)) {
     return Rejected(text::kNodeExists);
   }
+  NoteAddedDataNode(draft);
   return {};
 }
 

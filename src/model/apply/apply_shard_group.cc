@@ -6,6 +6,7 @@
 // Layer: model.
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -67,7 +68,6 @@ std::vector<ShardOwners> OwnersOfNewGroup(Draft& draft, const std::string& datab
        has_all ? moving.owners : chooser.OwnersOf(database, replicas, nodes, moving.owners)) {
     owners.push_back({node, {}});
   }
-  std::move(chooser).Commit();
   return {ShardOwners::Of(owners)};
 }
 
@@ -103,6 +103,25 @@ UnixNanos PruneCutOff(UnixNanos now) {
   return now < kMinTime + kDeletedGroupRetention ? kMinTime : now - kDeletedGroupRetention;
 }
 
+// A truncated group may be truncated earlier, never later. The groups are not sorted again.
+// Null for `only` selects all groups.
+void Truncate(Draft& draft, UnixNanos time, const std::set<ShardGroupId>* only) {
+  draft.TransformShardGroups(
+      [&](const ShardGroupSummary& summary) {
+        return summary.live_count == 0 || summary.live_end_time_max <= time;
+      },
+      [&](const Ref<ShardGroup>& group) {
+        const bool is_untouched = time >= group->end_time || !group->is_live() ||
+                                  (only != nullptr && !only->contains(group->id)) ||
+                                  (group->truncated_at && *group->truncated_at < time);
+        if (is_untouched) return Edit<Ref<ShardGroup>>::Keep();
+        ShardGroup next = *group;
+        // A group of the future ends up empty.
+        next.truncated_at = std::max(time, group->start_time);
+        return Edit<Ref<ShardGroup>>::Replace(Ref<ShardGroup>(std::move(next)));
+      });
+}
+
 }  // namespace
 
 Outcome ApplyTo(Draft& draft, const CreateShardGroup& command, const EntryContext& entry) {
@@ -116,7 +135,9 @@ Outcome ApplyTo(Draft& draft, const CreateShardGroup& command, const EntryContex
   if (!place) return place.error();
   if (FindGroupAt(place->value->shard_groups, command.timestamp)) return {};
   RetentionPolicy policy = *place->value;
-  const std::size_t replicas = ReplicaCount(policy.replica_n, data_nodes.size());
+  const std::size_t replicas = ReplicaCount(
+      RulesOf(draft.internal).ReplicasOf(command.database, policy.replica_n, data_nodes.size()),
+      data_nodes.size());
   std::vector<Node> heard;
   if (!entry.silent_data_nodes.empty()) {
     heard = NodesForNewShards(data_nodes, replicas, entry.silent_data_nodes);
@@ -159,22 +180,15 @@ Outcome ApplyTo(Draft& draft, const DeleteShardGroup& command, const EntryContex
   return {};
 }
 
-// A truncated group may be truncated earlier, never later. The groups are not sorted again.
 Outcome ApplyTo(Draft& draft, const TruncateShardGroups& command, const EntryContext&) {
-  const UnixNanos time = command.timestamp;
-  draft.TransformShardGroups(
-      [&](const ShardGroupSummary& summary) {
-        return summary.live_count == 0 || summary.live_end_time_max <= time;
-      },
-      [&](const Ref<ShardGroup>& group) {
-        const bool is_untouched = time >= group->end_time || !group->is_live() ||
-                                  (group->truncated_at && *group->truncated_at < time);
-        if (is_untouched) return Edit<Ref<ShardGroup>>::Keep();
-        ShardGroup next = *group;
-        // A group of the future ends up empty.
-        next.truncated_at = std::max(time, group->start_time);
-        return Edit<Ref<ShardGroup>>::Replace(Ref<ShardGroup>(std::move(next)));
-      });
+  Truncate(draft, command.timestamp, nullptr);
+  return {};
+}
+
+Outcome ApplyTo(Draft& draft, const TruncateGroups& command, const EntryContext&) {
+  const std::set<ShardGroupId> only(command.groups.begin(), command.groups.end());
+  Truncate(draft, command.timestamp, &only);
+  draft.advances_index = true;
   return {};
 }
 

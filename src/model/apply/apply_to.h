@@ -31,6 +31,7 @@ Outcome ApplyTo(Draft& draft, const UpdateRetentionPolicy& command, const EntryC
 Outcome ApplyTo(Draft& draft, const CreateShardGroup& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const DeleteShardGroup& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const TruncateShardGroups& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const TruncateGroups& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const PruneShardGroups& command, const EntryContext& entry);
 
 // apply_shard.cc
@@ -109,6 +110,11 @@ void UpdateJoinDoubt(Draft& draft, ShardTask& task, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SetPlacementRule& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SetHomes& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const RestorePlacement& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const SetMinReplicas& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const SettleReplicas& command, const EntryContext& entry);
+void NoteAddedDataNode(Draft& draft);
+/// For the entry that raises the level to kDefaults.
+void AdoptDefaults(Draft& draft);
 void ForgetHomesOf(Draft& draft, const std::string& database);
 void DropHome(Draft& draft, NodeId node);
 /// After SetData: drops the entries of databases and the homes that no longer exist.

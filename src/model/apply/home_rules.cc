@@ -46,37 +46,29 @@ std::map<NodeId, double> CapacitiesOf(const std::vector<Node>& nodes, const Plac
 
 }  // namespace
 
-DatabaseHomes& EditableHomes(PlacementRules& rules, const std::string& database) {
-  const auto place =
-      std::ranges::lower_bound(rules.databases, database, {}, &DatabaseHomes::database);
-  if (place != rules.databases.end() && place->database == database) return *place;
-  return *rules.databases.insert(place, DatabaseHomes{.database = database});
-}
-
 void StoreRules(Draft& draft, PlacementRules rules) {
-  for (DatabaseHomes& each : rules.databases) {
-    const PlacementRule rule = each.rule == PlacementRule::kUnset ? rules.fallback : each.rule;
-    if (rule != PlacementRule::kTogether) each.homes.clear();
-    each.is_chosen = each.is_chosen && !each.homes.empty();
-  }
-  std::erase_if(rules.databases, [](const DatabaseHomes& each) {
-    return each.rule == PlacementRule::kUnset && each.homes.empty();
-  });
   const bool is_empty = rules == PlacementRules();
   draft.internal.rules =
       is_empty ? nullptr : std::make_shared<const PlacementRules>(std::move(rules));
 }
 
+void NoteRaisedMinimum(Draft& draft) {
+  if (draft.state.max_shard_id == ShardId() || draft.state.data_nodes->nodes.size() < 2) return;
+  PlacementRules rules = RulesOf(draft.internal);
+  ++rules.unsettled_raises;
+  StoreRules(draft, std::move(rules));
+}
+
 std::vector<NodeId> HomeChooser::OwnersOf(const std::string& database, std::size_t replicas,
                                           const std::vector<Node>& nodes,
                                           std::vector<NodeId> kept) {
-  const DatabaseHomes* stored = (edited_ ? *edited_ : RulesOf(draft_.internal)).Find(database);
-  std::vector<NodeId> homes = stored == nullptr ? std::vector<NodeId>() : stored->homes;
-  if (const std::size_t before = homes.size(); before < replicas) {
+  DatabaseHomes entry = RulesOf(draft_.internal).EntryOf(database);
+  std::vector<NodeId>& homes = entry.homes;
+  if (homes.size() < replicas) {
     Extend(database, replicas, nodes, homes);
-    for (std::size_t i = before; i < homes.size(); ++i) ++home_counts_[homes[i]];
-    if (!edited_) edited_ = RulesOf(draft_.internal);
-    EditableHomes(*edited_, database).homes = homes;
+    PlacementRules rules = RulesOf(draft_.internal);
+    rules.Put(entry);
+    StoreRules(draft_, std::move(rules));
   }
   for (const NodeId home : homes) {
     if (kept.size() < replicas && std::ranges::count(kept, home) == 0 &&
@@ -88,17 +80,9 @@ std::vector<NodeId> HomeChooser::OwnersOf(const std::string& database, std::size
   return kept;
 }
 
-void HomeChooser::Commit() && {
-  if (edited_) StoreRules(draft_, std::move(*edited_));
-}
-
 void HomeChooser::Extend(const std::string& database, std::size_t count,
                          const std::vector<Node>& nodes, std::vector<NodeId>& chosen) {
-  if (home_counts_.empty()) {
-    for (const DatabaseHomes& each : RulesOf(draft_.internal).databases) {
-      for (const NodeId home : each.homes) ++home_counts_[home];
-    }
-  }
+  const HomesByDatabase& homes = RulesOf(draft_.internal).databases;
   const Placement& placement = PlacementOf(draft_.internal);
   std::map<NodeId, std::int64_t> owned = CountOwnedShards(draft_.state.databases.Find(database));
   std::map<NodeId, double> capacities = CapacitiesOf(nodes, placement);
@@ -107,7 +91,7 @@ void HomeChooser::Extend(const std::string& database, std::size_t count,
     const auto in_zone = std::ranges::count_if(
         chosen, [&](NodeId other) { return !zone.empty() && placement.ZoneOf(other) == zone; });
     return std::tuple(std::ranges::count(chosen, node.id), in_zone, -owned[node.id],
-                      static_cast<double>(home_counts_[node.id] + 1) / capacities[node.id]);
+                      static_cast<double>(homes.CountHomesOn(node.id) + 1) / capacities[node.id]);
   };
   while (chosen.size() < count) {
     const NodeId best = std::ranges::min_element(nodes, {}, cost)->id;

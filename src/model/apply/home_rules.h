@@ -8,8 +8,6 @@
 #pragma once
 
 #include <cstddef>
-#include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,14 +16,13 @@
 
 namespace almanac::model {
 
-/// Returns the database's entry in `rules`, and adds one if there is none.
-[[nodiscard]] DatabaseHomes& EditableHomes(PlacementRules& rules, const std::string& database);
-
-/// Stores `rules` without the homes of spread databases and without empty entries. If nothing
-/// remains, it stores null, so that the rules appear in neither the digest nor a snapshot.
+/// Stores null for empty rules, so that they appear in neither the digest nor a snapshot.
 void StoreRules(Draft& draft, PlacementRules rules);
 
-/// Chooses owners during one command, which may place many databases. The draft must outlive it.
+/// Asks the leader to give the existing shards their minimum of replicas, which has just risen.
+void NoteRaisedMinimum(Draft& draft);
+
+/// Chooses owners, and stores the homes that it adds in the draft, which must outlive it.
 class HomeChooser {
  public:
   explicit HomeChooser(Draft& draft) : draft_(draft) {}
@@ -38,9 +35,6 @@ class HomeChooser {
                                              const std::vector<Node>& nodes,
                                              std::vector<NodeId> kept = {});
 
-  /// Stores the homes that were added.
-  void Commit() &&;
-
  private:
   /// Adds nodes to `chosen` until it has `count`: first those in other zones, then those with the
   /// most shards of the database, then those with the fewest homes for their capacity.
@@ -48,8 +42,6 @@ class HomeChooser {
               std::vector<NodeId>& chosen);
 
   Draft& draft_;
-  std::optional<PlacementRules> edited_;
-  std::map<NodeId, std::size_t> home_counts_;  ///< Filled by the first Extend().
 };
 
 }  // namespace almanac::model

@@ -53,12 +53,20 @@ std::string RestoredDatabaseProblem(const RestoredDatabase& database, std::set<S
   return {};
 }
 
+std::size_t RestoredReplicas(const Draft& draft, const RestoredDatabase& database,
+                             const RestoredPolicy& policy, std::size_t nodes) {
+  return ReplicaCount(RulesOf(draft.internal).ReplicasOf(database.name, policy.replica_n, nodes),
+                      nodes);
+}
+
 /// The nodes that would get a new group of this policy. Not empty if there is a data node.
-std::vector<Node> RestoreCandidates(const Draft& draft, const RestoredPolicy& policy,
+std::vector<Node> RestoreCandidates(const Draft& draft, const RestoredDatabase& database,
+                                    const RestoredPolicy& policy,
                                     const std::vector<NodeId>& absent) {
   const std::vector<Node> staying =
       WithoutDraining(draft.state.data_nodes->nodes, PlacementOf(draft.internal));
-  return NodesForNewShards(staying, ReplicaCount(policy.replica_n, staying.size()), absent);
+  return NodesForNewShards(staying, RestoredReplicas(draft, database, policy, staying.size()),
+                           absent);
 }
 
 Outcome NoDataNodeToRestoreTo() {
@@ -115,8 +123,8 @@ Outcome PlaceRestoredShards(Draft& draft, const std::vector<NodeId>& absent, Res
     for (RestoredPolicy& policy : database.policies) {
       if (policy.groups.empty()) continue;
       if (state.data_nodes->nodes.empty()) return NoDataNodeToRestoreTo();
-      const std::vector<Node> nodes = RestoreCandidates(draft, policy, absent);
-      const std::size_t replicas = ReplicaCount(policy.replica_n, nodes.size());
+      const std::vector<Node> nodes = RestoreCandidates(draft, database, policy, absent);
+      const std::size_t replicas = RestoredReplicas(draft, database, policy, nodes.size());
       std::vector<NodeId> homes;
       if (RulesOf(draft.internal).IsTogether(database.name)) {
         homes = chooser.OwnersOf(database.name, replicas, nodes);
@@ -137,7 +145,6 @@ Outcome PlaceRestoredShards(Draft& draft, const std::vector<NodeId>& absent, Res
       }
     }
   }
-  std::move(chooser).Commit();
   return {};
 }
 
@@ -156,7 +163,7 @@ Outcome ReplaceRestoredOwners(Draft& draft, const std::vector<NodeId>& absent,
   const auto replace = [&](const RestoredDatabase& database, const RestoredPolicy& policy,
                            RestoredShard& shard) {
     if (std::exchange(current, &policy) != &policy) {
-      nodes = RestoreCandidates(draft, policy, absent);
+      nodes = RestoreCandidates(draft, database, policy, absent);
       completed.clear();
     }
     std::erase_if(shard.owners, [&](NodeId owner) {
@@ -164,7 +171,7 @@ Outcome ReplaceRestoredOwners(Draft& draft, const std::vector<NodeId>& absent,
       RecordCopy(draft, shard.id, owner, CopyOrigin::kUnfinished, entry);
       return true;
     });
-    const std::size_t replicas = ReplicaCount(policy.replica_n, nodes.size());
+    const std::size_t replicas = RestoredReplicas(draft, database, policy, nodes.size());
     if (shard.owners.size() < replicas && RulesOf(draft.internal).IsTogether(database.name)) {
       const auto [owners, is_new] = completed.try_emplace(shard.owners);
       if (is_new) owners->second = chooser.OwnersOf(database.name, replicas, nodes, shard.owners);
@@ -174,7 +181,6 @@ Outcome ReplaceRestoredOwners(Draft& draft, const std::vector<NodeId>& absent,
     for (const NodeId owner : shard.owners) DropCopyRecord(draft, shard.id, owner);
   };
   ForEachRestoredShard(plan.databases, replace);
-  std::move(chooser).Commit();
   return {};
 }
 

@@ -29,7 +29,9 @@ std::vector<Command> BackupExtras(const PrivateState& state) {
   std::vector<Command> commands;
   commands.emplace_back(LabelsForBackup(PlacementOf(state)));
   commands.emplace_back(RestoreAccessOf(state.access));
-  commands.emplace_back(RestorePlacement{RulesOf(state)});
+  RestorePlacement placement{RulesOf(state)};
+  placement.rules.unsettled_raises = 0;
+  commands.emplace_back(std::move(placement));
   return commands;
 }
 

@@ -66,7 +66,7 @@ using SilentCommands =
     std::tuple<DeleteNode, UpdateNode, RemovePeer, CreateShardGroup, DeleteShardGroup,
                PruneShardGroups, RegisterMember, ForgetMember, ConfirmMemberOut, AcquireLease,
                RaiseFeatureLevel, ReorderMetaNodes, SetBarrier, ForgetCopies, RefillReplica,
-               HoldRestore, RecordVerdicts, HoldTask, ForgetRunner>;
+               HoldRestore, RecordVerdicts, HoldTask, ForgetRunner, SettleReplicas>;
 
 // describe_databases.cc
 void Describe(EventScope& scope, const CreateDatabase& command);
@@ -108,6 +108,7 @@ void DescribeAllNodes(EventScope& scope);
 // describe_shards.cc
 void Describe(EventScope& scope, const DropShard& command);
 void Describe(EventScope& scope, const TruncateShardGroups& command);
+void Describe(EventScope& scope, const TruncateGroups& command);
 void Describe(EventScope& scope, const CopyShardOwner& command);
 void Describe(EventScope& scope, const RemoveShardOwner& command);
 void Describe(EventScope& scope, const ChangeShardOwners& command);
@@ -148,6 +149,7 @@ void Describe(EventScope& scope, const GrantQueries& command);
 void Describe(EventScope& scope, const SetPlacementRule& command);
 void Describe(EventScope& scope, const SetHomes& command);
 void Describe(EventScope& scope, const RestorePlacement& command);
+void Describe(EventScope& scope, const SetMinReplicas& command);
 
 template <typename T>
 concept DescribedCommand =

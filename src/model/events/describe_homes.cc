@@ -21,9 +21,15 @@ void DescribePlacementRules(EventScope& scope) {
   if (before.fallback != after.fallback) {
     scope.Add("placement.rule", "", "cluster", Name(after.fallback));
   }
+  if (before.has_defaults() && before.min_replicas != after.min_replicas) {
+    scope.Add("placement.min-replicas", "", "cluster", std::to_string(after.min_replicas));
+  }
   std::set<std::string_view> names;
-  for (const DatabaseHomes& each : before.databases) names.insert(each.database);
-  for (const DatabaseHomes& each : after.databases) names.insert(each.database);
+  for (const PlacementRules* rules : {&before, &after}) {
+    rules->databases.ForEach([&](const DatabaseHomes& each) {
+      if (before.Find(each.database) != after.Find(each.database)) names.insert(each.database);
+    });
+  }
   const DatabaseHomes none;
   for (const std::string_view name : names) {
     const DatabaseHomes* found_before = before.Find(name);
@@ -31,6 +37,11 @@ void DescribePlacementRules(EventScope& scope) {
     const DatabaseHomes& was = found_before == nullptr ? none : *found_before;
     const DatabaseHomes& is = found_after == nullptr ? none : *found_after;
     if (was.rule != is.rule) scope.Add("placement.rule", name, name, Name(is.rule));
+    if (was.min_replicas != is.min_replicas || was.is_inherited != is.is_inherited) {
+      scope.Add("placement.min-replicas", name, name,
+                (is.min_replicas == 0 ? "default" : std::to_string(is.min_replicas)) +
+                    (is.is_inherited ? " (inherited)" : ""));
+    }
     if (!is.homes.empty() && (was.homes != is.homes || was.is_chosen != is.is_chosen)) {
       scope.Add("placement.homes", name, name,
                 NameList("node", is.homes, is.homes.size()) + (is.is_chosen ? " (chosen)" : ""));
@@ -41,6 +52,7 @@ void DescribePlacementRules(EventScope& scope) {
 }  // namespace
 
 void Describe(EventScope& scope, const SetPlacementRule&) { DescribePlacementRules(scope); }
+void Describe(EventScope& scope, const SetMinReplicas&) { DescribePlacementRules(scope); }
 void Describe(EventScope& scope, const SetHomes&) { DescribePlacementRules(scope); }
 void Describe(EventScope& scope, const RestorePlacement&) { DescribePlacementRules(scope); }
 

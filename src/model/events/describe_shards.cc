@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/go/go_time.h"
+#include "base/text/quantities.h"
 #include "model/events/describe.h"
 #include "model/lookups.h"
 
@@ -56,6 +57,12 @@ void Describe(EventScope& scope, const ChangeShardOwners& command) {
 void Describe(EventScope& scope, const TruncateShardGroups& command) {
   if (!HaveDatabasesChanged(scope)) return;
   scope.Add("shard.truncate", "", "all", "at " + FormatGoTime(WallTime{command.timestamp}));
+}
+
+void Describe(EventScope& scope, const TruncateGroups& command) {
+  if (!HaveDatabasesChanged(scope)) return;
+  scope.Add("shard.truncate", "", FormatCount(command.groups.size(), "shard group"),
+            "at " + FormatGoTime(WallTime{command.timestamp}));
 }
 
 }  // namespace almanac::model

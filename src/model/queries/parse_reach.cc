@@ -101,6 +101,7 @@ class ReachParser {
 
   QueryReach Parse() && {
     for (; at_ < tokens_.size(); ++at_) {
+      if (Ahead(0).Is("into")) reach_.target = NextPolicy();
       ReadSources();
       ReadTimes();
     }
@@ -122,16 +123,15 @@ class ReachParser {
     if (token.Is("from")) is_in_sources_.back() = true;
     if (token.Is("where") || token.Is("by")) is_in_sources_.back() = false;
     if (!is_in_sources_.back() || !(token.Is("from") || token.Is(",")) || Ahead(1).Is("(")) return;
-    // The forms are m, rp.m, db.rp.m and db..m.
-    if (!Ahead(2).Is(".")) {
-      reach_.sources.emplace(database_, "");
-    } else if (Ahead(3).Is(".")) {
-      reach_.sources.emplace(Ahead(1).text, "");
-    } else if (Ahead(4).Is(".")) {
-      reach_.sources.emplace(Ahead(1).text, Ahead(3).text);
-    } else {
-      reach_.sources.emplace(database_, Ahead(1).text);
-    }
+    reach_.sources.insert(NextPolicy());
+  }
+
+  /// The database and policy of the measurement after this token: m, rp.m, db.rp.m or db..m.
+  [[nodiscard]] std::pair<std::string, std::string> NextPolicy() const {
+    if (!Ahead(2).Is(".")) return {std::string(database_), ""};
+    if (Ahead(3).Is(".")) return {Ahead(1).text, ""};
+    if (Ahead(4).Is(".")) return {Ahead(1).text, Ahead(3).text};
+    return {std::string(database_), Ahead(1).text};
   }
 
   void ReadTimes() {

@@ -27,6 +27,7 @@ namespace almanac::model {
 struct QueryReach {
   /// Pairs of database and retention policy. An empty policy is the default one.
   std::set<std::pair<std::string, std::string>> sources{};
+  std::pair<std::string, std::string> target{};  ///< As a source; empty without INTO.
   std::int64_t interval = 0;  ///< Of GROUP BY time(). No node runs a query that has none.
   std::int64_t resample_every = 0;
   std::int64_t resample_for = 0;

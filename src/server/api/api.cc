@@ -173,6 +173,8 @@ const std::vector<Route>& Routes() {
        routes::ShowPlacement},
       {"POST", "/placement", Right::kRebalance, WhenClosing::k503, kInfo, routes::ChangePlacement,
        Parameters::kWithDryRun},
+      {"POST", "/min-replicas", Right::kRebalance, WhenClosing::k503, kInfo,
+       routes::ChangeMinReplicas, Parameters::kWithDryRun},
       {"POST", "/maintenance", Right::kRebalance, WhenClosing::k503, kInfo,
        routes::ChangeMaintenance, Parameters::kWithDryRun},
       {"GET", "/strays", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::ShowStrays},

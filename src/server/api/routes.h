@@ -6,10 +6,15 @@
 // Layer: server/api. Each is called on the HTTP loop of its connection and must not block.
 #pragma once
 
+#include <functional>
 #include <string_view>
 
 #include "server/api/call.h"
 #include "supervisor/orders/shard_moves.h"
+
+namespace almanac::server {
+struct TruncationPlan;
+}  // namespace almanac::server
 
 namespace almanac::server::routes {
 
@@ -77,6 +82,10 @@ void ShowShards(const CallPtr& call);
 void CopyShard(const CallPtr& call);
 void RemoveShard(const CallPtr& call);
 void TruncateShards(const CallPtr& call);
+/// Plans the truncation that the call asks for, and runs `use` on a worker, or else answers the
+/// call.
+void WithTruncationPlan(const CallPtr& call, bool needs_leader,
+                        std::function<void(const TruncationPlan&)> use);
 
 // routes_plans.cc
 void MoveShard(const CallPtr& call);
@@ -85,6 +94,7 @@ void ClearFull(const CallPtr& call);
 void GiveUpShards(const CallPtr& call);
 void ShowPlacement(const CallPtr& call);
 void ChangePlacement(const CallPtr& call);
+void ChangeMinReplicas(const CallPtr& call);
 void ChangeMaintenance(const CallPtr& call);
 void Drain(const CallPtr& call);
 void Heal(const CallPtr& call);

@@ -14,6 +14,7 @@
 #include "model/lookups.h"
 #include "server/health/node_reasons.h"
 #include "server/health/notes.h"
+#include "server/health/placement_reasons.h"
 #include "server/health/waiting_nodes.h"
 #include "server/leases/querier_advice.h"
 #include "supervisor/census/census_report.h"
@@ -251,6 +252,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   AddUnregistered(facts, &status.reasons);
   AddCertificates(facts, &status);
   AddUnsafeQueriers(facts, &status);
+  if (!health.leader_http.empty()) AddPlacementReasons(facts, &status);
   std::ranges::stable_sort(status.reasons, std::greater<>(), SeverityOf);
   if (!status.reasons.empty()) status.verdict = SeverityOf(status.reasons.front());
   status.verified = CountVerified(facts);

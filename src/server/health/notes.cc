@@ -84,61 +84,6 @@ void AddRestoredShards(const ClusterFacts& facts, std::vector<HealthReason>* out
   }
 }
 
-constexpr std::size_t kOwnRulesAdvisedMax = 5;
-
-void AddSplitDatabases(const ClusterFacts& facts, std::vector<HealthReason>* out) {
-  const std::vector<std::string>& names = facts.health.census->shards->split;
-  if (names.empty()) return;
-  const std::set<std::string> split(names.begin(), names.end());
-  HealthReason& note = out->emplace_back(HealthReason{
-      .code = "databases-split",
-      .text = "the shards of " + supervisor::placement::NameDatabases(split) +
-              " have different owners, so queries can return nothing at random; gateways prevent "
-              "that, but Flux and Prometheus reads need the rule together",
-      .advice = "keep each database together, if it fits on one data node"});
-  if (facts.health.census->HasAllGateways()) {
-    note.text = "the shards of " + supervisor::placement::NameDatabases(split) +
-                " have different owners, so SLIMIT and SOFFSET can return wrong series, rows with "
-                "equal times can change their order, and Flux and Prometheus reads can fail or be "
-                "silently wrong";
-    note.advice = "if you need those, " + note.advice + "; see docs/gateway.md#limits";
-  } else {
-    note.advice += "; otherwise see docs/gateway_setup.md";
-  }
-  model::JobId job;
-  for (const auto& [database, id] : supervisor::placement::JobsChangingOwners(*facts.cluster)) {
-    if (split.contains(database)) job = std::max(job, id);
-  }
-  if (job != model::JobId()) {
-    const std::string id = std::to_string(job.value());
-    note.advice = "wait for job " + id + ", which is changing the owners";
-    note.commands = {"influxd-ctl jobs show " + id};
-    return;
-  }
-  const auto lacks_replicas = [&](const std::string& name) {
-    const model::Database* database = model::FindDatabase(*facts.cluster, name);
-    return database != nullptr && supervisor::placement::LacksReplicas(*facts.cluster, *database);
-  };
-  if (std::ranges::any_of(split, lacks_replicas)) {
-    note.advice = "restore the missing replicas first, as advised for the shards that lack them";
-    return;
-  }
-  const model::PlacementRules& rules = model::RulesOf(*facts.cluster);
-  const std::string command = "influxd-ctl placement together";
-  bool needs_cluster_rule = false;
-  for (const std::string& name : split) {
-    if (rules.IsTogether(name)) continue;
-    const model::DatabaseHomes* own = rules.Find(name);
-    if (own == nullptr || own->rule == model::PlacementRule::kUnset) {
-      needs_cluster_rule = true;
-    } else if (note.commands.size() < kOwnRulesAdvisedMax) {
-      note.commands.push_back(command + " -db " + ShellWord(name));
-    }
-  }
-  if (needs_cluster_rule) note.commands.push_back(command);
-  note.commands.emplace_back("influxd-ctl rebalance");
-}
-
 constexpr std::size_t kNamesInNoteMax = 3;
 
 void AddSilentGateways(const supervisor::CensusReport& census, std::vector<HealthReason>* out) {
@@ -153,46 +98,6 @@ void AddSilentGateways(const supervisor::CensusReport& census, std::vector<Healt
                   .advice =
                       "the gateway's log names the cause; check its SSL_CERT_FILE, the node's "
                       "meta-internal-shared-secret, and the network to the meta servers"});
-}
-
-std::string QuoteForInfluxQl(const std::string& name) {
-  std::string quoted = "\"";
-  for (const char byte : name) {
-    if (byte == '"' || byte == '\\' || byte == '\n') quoted += '\\';
-    quoted += byte == '\n' ? 'n' : byte;
-  }
-  return quoted + '"';
-}
-
-/// A single node whose policies ask for one replica is taken to be intended.
-void AddSingleReplicas(const model::Cluster& cluster, std::vector<HealthReason>* out) {
-  const std::size_t nodes = cluster.public_state().data_nodes->nodes.size();
-  if (nodes == 0) return;
-  std::vector<std::string> names;
-  std::vector<std::string> statements;
-  cluster.public_state().databases.ForEach([&](const model::Database& database) {
-    if (database.name == datanode::kMonitorDatabaseName || model::IsBarrierDatabase(database.name))
-      return;
-    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
-      if ((policy.replica_n > 1) == (nodes > 1)) return;
-      names.push_back(database.name + "." + policy.name);
-      if (nodes == 1 || names.size() > kNamesInNoteMax) return;
-      statements.push_back("ALTER RETENTION POLICY " + QuoteForInfluxQl(policy.name) + " ON " +
-                           QuoteForInfluxQl(database.name) + " REPLICATION 2");
-    });
-  });
-  if (names.empty()) return;
-  const std::string list = AbridgeList(names, kNamesInNoteMax);
-  const std::string step =
-      nodes == 1 ? "add a data node" : "run ALTER RETENTION POLICY on any data node";
-  out->push_back(
-      {.code = "single-replica",
-       .text = (names.size() == 1 ? "policy " + list + " has" : "policies " + list + " have") +
-               " one replica, so a lost disk loses points",
-       .advice = "to add a replica, " + step +
-                 ", and then run influxd-ctl heal; see "
-                 "docs/routine_tasks.md#change-the-replication-factor",
-       .statements = std::move(statements)});
 }
 
 /// Two servers have no majority without each other, so they tolerate no more than one does.
@@ -312,10 +217,8 @@ std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
   AddCopyNotes(facts, &notes);
   AddDelayedDeletions(facts, &notes);
   AddUploads(*facts.cluster, &notes);
-  AddSplitDatabases(facts, &notes);
   AddBackupDoubts(*facts.cluster, &notes);
   AddRestoredShards(facts, &notes);
-  AddSingleReplicas(*facts.cluster, &notes);
   AddFewServers(servers, &notes);
   return notes;
 }

@@ -16,6 +16,7 @@
 #include "model/conditions/observations.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
+#include "model/placement/homes.h"
 #include "server/health/drain_advice.h"
 #include "server/health/losses.h"
 #include "server/health/stray_reason.h"
@@ -390,8 +391,9 @@ std::size_t CountHealthyButLost(const supervisor::CensusReport& report) {
       std::ranges::count_if(supervisor::LostShards(*report.cluster), [&](ShardId id) {
         const model::ShardView shard = model::FindShard(*report.cluster, id);
         return supervisor::IsKept(*shard.database, *shard.group) &&
-               Classify(judge, {id, shard.owners->list(), {}}, shard.policy->replica_n).health ==
-                   supervisor::ShardHealth::kHealthy;
+               Classify(judge, {id, shard.owners->list(), {}},
+                        model::ReplicasOf(judge.cluster(), *shard.database, *shard.policy))
+                       .health == supervisor::ShardHealth::kHealthy;
       }));
 }
 

@@ -13,6 +13,7 @@
 #include "model/jobs/backup_comparison.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
+#include "model/placement/homes.h"
 #include "supervisor/fitness/claims.h"
 #include "supervisor/fitness/standing.h"
 
@@ -56,7 +57,8 @@ void CheckShards(const Judge& judge, const model::Node& node, StopObstacles* out
     judged.RemoveCopiesOn(node);
     if (!judged.copies.empty()) {
       dependent_shards.Check(judged, supervisor::fitness::Purpose::kStandIn);
-    } else if (policy.replica_n > 1 && judge.census().nodes.size() > 1) {
+    } else if (model::ReplicasOf(judge.cluster(), database, policy) > 1 &&
+               judge.census().nodes.size() > 1) {
       unhealed.push_back(shard.id);
     } else {
       unreplicated.push_back(shard.id);

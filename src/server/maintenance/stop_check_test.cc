@@ -185,6 +185,8 @@ TEST_F(DataStopTest, TheNodeMayBeDownButNotCatchingUp) {
 TEST_F(DataStopTest, UnreplicatedShardsAreAnOutageOutsideTheMonitorDatabase) {
   AddDatabase(std::string(datanode::kMonitorDatabaseName), 1);
   EXPECT_EQ(CodesOf(Check(Self())), Codes{});
+  Commit(model::SetMinReplicas{.replicas = 1});
+  Commit(model::SetPlacementRule{.rule = model::PlacementRule::kSpread});
   AddDatabase("single", 1);
   const StopObstacles obstacles = Check(Self());
   ASSERT_EQ(CodesOf(obstacles), Codes{"unreplicated"});

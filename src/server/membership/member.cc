@@ -107,8 +107,8 @@ Status Member::BootstrapLocked() {
   NodeIdentity identity{NodeState::kMember,   NodeId(), RaftId(1), {}, options_.http_address,
                         options_.raft_address};
   random_.Fill(std::as_writable_bytes(std::span(identity.group)));
-  const auto cluster = model::BootstrapCluster(identity.group, options_.http_address,
-                                               options_.raft_address, model::kSupportedLevel);
+  const auto cluster =
+      model::FoundedCluster(identity.group, options_.http_address, options_.raft_address);
   const ReplicaIdentity replica{identity.group, identity.raft_id};
   // Raft state first, node.json second: a crash in between leaves a node that is still new.
   if (const Status written = replicas_.Bootstrap(replica, *store_.Capture(cluster)); !written)

@@ -200,12 +200,14 @@ Certainty Census::AbsenceSince(const DataNodeReport& node) const {
   return presence.AbsenceSince(node.listing ? node.listing->asked_at : Instant::min());
 }
 
-void Census::NoteGatewayRequest(NodeId id, std::uint64_t start) {
+void Census::NoteGatewayRequest(NodeId id, std::uint64_t start, bool has_long_pool) {
   const auto term = CurrentTerm();
   const std::lock_guard lock(mutex_);
   if (!contacts_.contains(id)) return;
   contacts_[id]->tracker.NoteGatewayRequest(env_.clock.Now(), start);
-  if (term) term->gateway_silent_since.erase(id);
+  if (!term) return;
+  term->gateway_silent_since.erase(id);
+  term->has_long_pool[id] = has_long_pool;
 }
 
 void Census::Meet(NodeId id) {
@@ -317,6 +319,7 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving, Term
   if (term != nullptr && out.gateway_start && out.state != DataNodeState::kDown) {
     const Instant since = term->gateway_silent_since.try_emplace(node.id, now).first->second;
     out.is_gateway_silent = now - since >= kGatewaySilenceMax;
+    out.has_long_pool = term->has_long_pool[node.id];
   } else if (term != nullptr) {
     term->gateway_silent_since.erase(node.id);
   }

@@ -105,7 +105,7 @@ class Census {
   /// Whether a data node has shown itself at the node's address. Any user can register any address.
   [[nodiscard]] bool IsKnown(const model::Node& node) const;
   /// After a power cut, a gateway can report a new start before any connection has broken.
-  void NoteGatewayRequest(NodeId id, std::uint64_t start);
+  void NoteGatewayRequest(NodeId id, std::uint64_t start, bool has_long_pool = false);
   /// Links to a node that an operator has added, and checks it, without a wait for its first
   /// announcement. Blocks for less than a second.
   void Meet(NodeId id);
@@ -180,7 +180,8 @@ class Census {
     /// Since then, the leader has expected a request of the node's gateway, and has got none.
     /// Guarded by mutex_.
     std::map<NodeId, Instant> gateway_silent_since;
-    bool has_report = false;  ///< Guarded by publishing_.
+    std::map<NodeId, bool> has_long_pool;  ///< Guarded by mutex_.
+    bool has_report = false;               ///< Guarded by publishing_.
   };
   /// A change of these starts a round at once: whether the server is current, the start of its
   /// term, the number of data nodes, and their last id.

@@ -103,6 +103,14 @@ std::set<std::pair<ShardId, NodeId>> CensusReport::QueuedCopies() const {
   return queued;
 }
 
+std::vector<std::string> CensusReport::NodesWithoutGateway() const {
+  std::vector<std::string> addresses;
+  for (const DataNodeReport& node : nodes) {
+    if (node.last_contact && !node.gateway_start) addresses.push_back(node.node.tcp_address);
+  }
+  return addresses;
+}
+
 bool CensusReport::HasAllGateways() const {
   return !nodes.empty() && std::ranges::all_of(nodes, [](const DataNodeReport& node) {
     return node.gateway_start.has_value();

@@ -140,6 +140,8 @@ struct DataNodeReport {
   /// On the leader: its gateway runs, but asks for no verdict, so it also serves reads that lack
   /// points.
   bool is_gateway_silent = false;
+  /// On the leader: its gateway has reported wire::kLongPoolHeader.
+  bool has_long_pool = false;
   /// From when kCatchUpMax counts: its return according to the record of absences, or earlier if it
   /// only waits for senders that had left before it.
   std::optional<Instant> owed_since{};
@@ -247,6 +249,7 @@ struct ShardTally {
   std::map<NodeId, std::size_t> displaced{};  ///< By node: the counts of ShardStanding::displaced.
   std::set<NodeId> outdated_listings{};       ///< Nodes whose next listing decides a finding.
   std::vector<std::string> split{};           ///< The databases for which model::IsSplit() holds.
+  std::vector<std::string> divided{};  ///< The others for which model::HasDividedGroups() holds.
   /// For each node with a damaged copy: the owners that have a replica of such a shard.
   std::map<NodeId, std::set<NodeId>> damaged{};
 };
@@ -282,6 +285,8 @@ struct CensusReport {
   [[nodiscard]] std::set<std::pair<ShardId, NodeId>> QueuedCopies() const;
   /// Whether there are data nodes, and each answers through a gateway.
   [[nodiscard]] bool HasAllGateways() const;
+  /// The TCP addresses of the nodes that have responded without a gateway.
+  [[nodiscard]] std::vector<std::string> NodesWithoutGateway() const;
   /// What the node's clock shows when this server's shows `now`, as far as is known.
   [[nodiscard]] WallTime TimeOn(NodeId node, WallTime now) const;
   [[nodiscard]] const DataNodeReport* Find(NodeId node) const;

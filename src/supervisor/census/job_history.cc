@@ -7,6 +7,7 @@
 #include "model/conditions/observations.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
+#include "model/placement/homes.h"
 
 namespace almanac::supervisor {
 namespace {
@@ -37,7 +38,7 @@ std::set<std::pair<ShardId, NodeId>> FailedRefills(const model::Cluster& cluster
         return;
       const model::ShardView shard = model::FindShard(cluster, task->shard);
       if (shard && shard.is_live && !shard.owners->Contains(task->destination) &&
-          shard.owners->size() < shard.policy->replica_n) {
+          shard.owners->size() < model::ReplicasOf(cluster, *shard.database, *shard.policy)) {
         failed.emplace(task->shard, task->destination);
       }
     });

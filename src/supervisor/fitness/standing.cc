@@ -137,6 +137,7 @@ bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
   return has_same_review && a.absences == b.absences &&
          a.cluster->public_digest() == b.cluster->public_digest() &&
          a.cluster->private_state().observations == b.cluster->private_state().observations &&
+         a.cluster->private_state().rules == b.cluster->private_state().rules &&
          a.cluster->private_state().disks == b.cluster->private_state().disks &&
          std::ranges::equal(a.nodes, b.nodes, is_same);
 }
@@ -183,7 +184,8 @@ ShardTally TallyShards(const CensusReport& report) {
   std::map<ShardHealth, std::vector<ShardFault>, std::greater<>> by_kind;
   const auto count = [&](const model::Database& database, const model::RetentionPolicy& policy,
                          const model::Shard& shard) {
-    ShardStanding standing = Classify(judge, shard, policy.replica_n);
+    ShardStanding standing =
+        Classify(judge, shard, model::ReplicasOf(*report.cluster, database, policy));
     CountStanding(report, standing, &tally);
     for (const NodeId node : standing.damaged) {
       for (const NodeId replica : standing.replicas) tally.damaged[node].insert(replica);
@@ -206,8 +208,11 @@ ShardTally TallyShards(const CensusReport& report) {
   ForEachKeptShard(*report.cluster, count);
   tally.databases = SizesOfDatabases(report);
   report.cluster->public_state().databases.ForEach([&](const model::Database& database) {
-    if (database.name != kMonitorDatabaseName && model::IsSplit(database)) {
+    if (database.name == kMonitorDatabaseName) return;
+    if (model::IsSplit(database)) {
       tally.split.push_back(database.name);
+    } else if (model::HasDividedGroups(database)) {
+      tally.divided.push_back(database.name);
     }
   });
   for (auto& [health, faults] : by_kind) {
@@ -267,7 +272,7 @@ std::vector<std::string> DependentShards::Explain(const std::string& before,
   return texts;
 }
 
-std::string WhyNotTruncate(const Judge& judge, model::UnixNanos at) {
+std::string WhyNotTruncate(const Judge& judge, const std::set<ShardGroupId>& groups) {
   std::string why;
   for (const model::Node& node : judge.cluster().public_state().data_nodes->nodes) {
     const Conditions is = judge.OfNode(node.id);
@@ -275,7 +280,7 @@ std::string WhyNotTruncate(const Judge& judge, model::UnixNanos at) {
     const auto owns = [&](const model::Shard& shard) { return shard.owners.Contains(node.id); };
     ForEachKeptGroup(judge.cluster(), [&](const model::Database& database, const auto&,
                                           const model::ShardGroup& group) {
-      if (!why.empty() || group.effective_end() <= std::max(at, group.start_time) ||
+      if (!why.empty() || !groups.contains(group.id) ||
           model::RulesOf(judge.cluster()).IsTogether(database.name) ||
           std::ranges::any_of(group.shards, owns)) {
         return;

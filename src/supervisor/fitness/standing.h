@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -58,7 +59,7 @@ class DependentShards {
 /// Returns the reason why truncating the shard groups at `at` would make working queries hang, or
 /// an empty string if it would not. The new groups of a spread database have shards on every node
 /// that is not draining.
-[[nodiscard]] std::string WhyNotTruncate(const Judge& judge, model::UnixNanos at);
+[[nodiscard]] std::string WhyNotTruncate(const Judge& judge, const std::set<ShardGroupId>& groups);
 
 /// Describes a node's maintenance, as in "a:8088 is in maintenance until 2027-01-01T10:00:00Z,
 /// marked by user:ann from 10.0.0.7". The node may be a meta server.

@@ -11,7 +11,7 @@
 namespace almanac::supervisor {
 
 void VerdictDesk::Hold(VerdictRequest request) {
-  census_.NoteGatewayRequest(request.node, request.start);
+  census_.NoteGatewayRequest(request.node, request.start, request.has_long_pool);
   Held other{std::move(request), clock_.Now() + wire::kReadVerdictHold};
   if (const std::lock_guard lock(mutex_); !is_stopped_) std::swap(held_[other.request.node], other);
   if (other.request.done) {

@@ -28,6 +28,7 @@ struct VerdictRequest {
   std::optional<std::uint64_t> known{};  ///< The id of the gateway's present verdict.
   /// Runs once, on any thread. kUnavailable if this server cannot judge the node.
   std::function<void(const Result<ReadVerdict>&)> done = nullptr;
+  bool has_long_pool = false;  ///< See wire::kLongPoolHeader.
 };
 
 /// Thread-safe. Without requests, it does no work.

@@ -75,7 +75,9 @@ std::string DescriptionOf(const ShardOrder& order) {
   add(order.kind == OrderKind::kMergeStrays    ? "stray merge"
       : order.kind == OrderKind::kDeleteStrays ? "stray deletion"
                                                : std::string(model::Name(JobKindOf(order.kind))));
-  if (order.shard) {
+  if (order.kind == OrderKind::kMinimum) {
+    add("for the minimum of replicas");
+  } else if (order.shard) {
     add("of shard " + std::to_string(order.shard->value()));
   } else if (!order.compared.empty()) {
     add("of " + FormatCount(order.compared.size(), "shard"));
@@ -135,6 +137,7 @@ Result<placement::Plan> PlanOrder(const ShardOrder& order, const model::Cluster&
     }
   }
   if (order.kind == OrderKind::kRebalance) return PlanRebalanceOrder(order, cluster, now, layout);
+  if (order.kind == OrderKind::kMinimum) return placement::PlanMinimum(*layout);
   if (order.kind == OrderKind::kHeal) {
     return nodes.empty() ? placement::PlanHeal(*layout) : placement::PlanHeal(*layout, nodes);
   }
@@ -198,13 +201,14 @@ model::ShardTask TaskOf(const placement::Move& move, const std::vector<placement
     return at == placement::kNoNode ? NodeId() : nodes[at].id;
   };
   const bool compares = kind == OrderKind::kCompare;
-  return {.shard = move.shard,
-          .kind = compares ? model::TaskKind::kCompare : TaskKindOf(move.action),
-          .source = id(move.source),
-          .destination = id(move.destination),
-          .replaced = id(move.replaced),
-          .bytes = move.bytes,
-          .reason = compares ? "compares its replicas" : move.reason};
+  return {
+      .shard = move.shard,
+      .kind = compares ? model::TaskKind::kCompare : TaskKindOf(move.action),
+      .source = id(move.source),
+      .destination = id(move.destination),
+      .replaced = id(move.replaced),
+      .bytes = move.action == placement::Action::kDrop && move.is_source_unlisted ? 0 : move.bytes,
+      .reason = compares ? "compares its replicas" : move.reason};
 }
 
 model::SetHomes HomesOf(const PlannedJob& planned,
@@ -300,6 +304,8 @@ JobKind JobKindOf(OrderKind kind) {
       return JobKind::kRepair;
     case OrderKind::kCompare:
       return JobKind::kCompare;
+    case OrderKind::kMinimum:
+      return JobKind::kCopy;
     case OrderKind::kDeleteStrays:
       break;
   }
@@ -351,6 +357,13 @@ Result<PlannedJob> JobStarter::Run(const ShardOrder& order) {
     for (const auto& job : model::JobsOf(*cluster).jobs) {
       if (!IsActiveDrainOf(*job, order.nodes.at(0))) continue;
       return MakePlan(order, job.get(), /*ignores_stalled_jobs=*/false);
+    }
+  }
+  if (planned && planned->tasks.empty() && order.kind == OrderKind::kHeal && order.nodes.empty()) {
+    // So does a heal whose work the leader has begun by itself.
+    const auto seen = planned->cluster;
+    if (const model::ShardJob* job = FindMinimumJob(*seen)) {
+      return MakePlan(order, job, /*ignores_stalled_jobs=*/false);
     }
   }
   if (!planned || planned->job || planned->tasks.empty() || order.is_dry_run) return planned;
@@ -445,6 +458,7 @@ Result<PlannedJob> PlanJob(const ShardOrder& order, std::shared_ptr<const model:
   }
   planned.notes =
       placement::QueryImpactNotes(*planned.cluster, planned.tasks, census.HasAllGateways());
+  std::ranges::move(planned.plan.notes, std::back_inserter(planned.notes));
   WarnOfReplicaMerges(layout.shards, &planned);
   WarnOfLosses(census, &planned);
   WarnOfNodesInMaintenance(&planned);

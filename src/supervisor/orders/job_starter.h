@@ -41,6 +41,7 @@ enum class OrderKind : std::uint8_t {
   kCompare,
   kMergeStrays,
   kDeleteStrays,
+  kMinimum,  ///< From MinimumKeeper.
 };
 
 /// The kind that the order's job has in the log and in JSON. Those have no kinds for strays, so a
@@ -90,6 +91,9 @@ struct PlannedJob {
                                          placement::Layout layout, const model::ShardJob* earlier);
 /// The command that starts the job, unless a disk of its plan has changed.
 [[nodiscard]] model::Command StartCommandOf(const ShardOrder& order, const PlannedJob& planned);
+
+/// The job of a kMinimum order that has not ended, or null.
+[[nodiscard]] const model::ShardJob* FindMinimumJob(const model::Cluster& cluster);
 
 /// Whether `job` is a drain of `node` that has not ended.
 [[nodiscard]] bool IsActiveDrainOf(const model::ShardJob& job, NodeId node);

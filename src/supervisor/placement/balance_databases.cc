@@ -7,9 +7,12 @@
 #include <algorithm>
 #include <cmath>
 #include <optional>
+#include <set>
+#include <string>
 
 #include "supervisor/placement/evening.h"
 #include "supervisor/placement/homes.h"
+#include "supervisor/placement/plan_notes.h"
 
 namespace almanac::supervisor::placement {
 namespace {
@@ -17,7 +20,10 @@ namespace {
 class DatabaseBalancer {
  public:
   DatabaseBalancer(const std::vector<DatabaseIndex>& movable, Homes* homes, Board* board)
-      : homes_(*homes), board_(*board), held_(board->layout().nodes.size()) {
+      : homes_(*homes),
+        board_(*board),
+        movable_(movable.begin(), movable.end()),
+        held_(board->layout().nodes.size()) {
     double bytes = 0;
     double shares = 0;
     for (const NodeIndex node : board_.active()) {
@@ -52,7 +58,33 @@ class DatabaseBalancer {
     return has_found;
   }
 
+  [[nodiscard]] std::vector<std::string> ExplainStaying() const {
+    if (board_.active().empty()) return {};
+    const auto load = [this](NodeIndex node) { return Load(node); };
+    const NodeIndex to = *std::ranges::min_element(board_.active(), {}, load);
+    const NodeIndex from = *std::ranges::max_element(board_.active(), {}, load);
+    const Layout& layout = board_.layout();
+    std::vector<std::string> notes;
+    if (Load(to) * 2 >= Load(from)) return notes;
+    for (const DatabaseIndex database : homes_.BySize()) {
+      const std::vector<NodeIndex>& homes = homes_.of(database);
+      const auto rank = static_cast<std::size_t>(std::ranges::find(homes, from) - homes.begin());
+      if (rank >= std::min(homes.size(), homes_.wanted(database)) ||
+          std::ranges::count(homes, to) > 0 || layout.databases[database].is_excluded ||
+          homes_.mass(database, rank).most == 0) {
+        continue;
+      }
+      notes.push_back(layout.nodes[to].address + " gets nothing of " +
+                      NameDatabases({layout.databases[database].name}) + ", because " +
+                      WhyStaying({database, rank}, from, to));
+      if (notes.size() == kExplainedDatabasesMax) break;
+    }
+    return notes;
+  }
+
  private:
+  static constexpr std::size_t kExplainedDatabasesMax = 3;
+
   /// The shards of one database that one of its homes holds.
   struct Part {
     DatabaseIndex database = 0;
@@ -63,6 +95,18 @@ class DatabaseBalancer {
   [[nodiscard]] bool IsPinned(DatabaseIndex database, NodeIndex home) const {
     return std::ranges::any_of(homes_.shards(database),
                                [&](ShardIndex shard) { return board_.IsPinned(home, shard); });
+  }
+
+  [[nodiscard]] std::string WhyStaying(const Part& part, NodeIndex from, NodeIndex to) const {
+    if (board_.layout().databases[part.database].is_chosen) {
+      return "its homes were chosen; `placement together -db NAME` without -on releases them";
+    }
+    if (!movable_.contains(part.database)) return "one of its shards or homes cannot change now";
+    if (IsPinned(part.database, from)) return "a recent rebalance has placed it";
+    if (!homes_.Fits(part.database, part.rank, to)) return "that node cannot take all of it";
+    if (!CanMovePart(part, from, to)) return "its replicas would then share a zone";
+    return "it is kept together, and moving it as a whole would not even out the nodes; to divide "
+           "it, see docs/placement.md#spread-one-database";
   }
 
   [[nodiscard]] double Load(NodeIndex node) const {
@@ -130,6 +174,7 @@ class DatabaseBalancer {
 
   Homes& homes_;
   Board& board_;
+  const std::set<DatabaseIndex> movable_;
   std::vector<std::vector<Part>> held_;  ///< The movable parts, by NodeIndex.
   double mean_ = 0;                      ///< Bytes per share.
 };
@@ -138,6 +183,11 @@ class DatabaseBalancer {
 
 bool BalanceDatabases(const std::vector<DatabaseIndex>& movable, Homes* homes, Board* board) {
   return !movable.empty() && DatabaseBalancer(movable, homes, board).Run();
+}
+
+std::vector<std::string> ExplainStayingDatabases(const std::vector<DatabaseIndex>& movable,
+                                                 Homes* homes, Board* board) {
+  return DatabaseBalancer(movable, homes, board).ExplainStaying();
 }
 
 bool AreDatabasesUneven(const std::vector<DatabaseIndex>& movable, Homes* homes, Board* board) {

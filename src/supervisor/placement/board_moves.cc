@@ -39,6 +39,7 @@ void Board::AppendMoves(ShardIndex shard, std::vector<Move>* moves) const {
     Move move{action, layout_.shards[shard].id, source, to, replaced};
     move.bytes = static_cast<std::uint64_t>(sizes_[shard]);
     move.reason = Explain(shard, move);
+    move.is_source_unlisted = Lacks(source, shard);
     move.database = layout_.shards[shard].database;
     moves->push_back(std::move(move));
   };
@@ -91,7 +92,8 @@ std::string Board::ExplainDeparture(ShardIndex shard, const Move& move) const {
     return source.address + (source.is_up() ? " is draining" : " is down");
   }
   if (move.action != Action::kMove) {
-    return "it has " + FormatCount(planned.owners.size(), "replica") + ", and its policy wants " +
+    return "it has " + FormatCount(planned.owners.size(), "replica") +
+           (planned.raised_by > 0 ? ", and the minimum is " : ", and its policy wants ") +
            std::to_string(planned.replica_n);
   }
   const auto neighbors = std::ranges::count_if(planned.owners, [&](const Replica& replica) {

@@ -101,6 +101,11 @@ class Homes {
 /// cost. Their shards must already be on their homes. Returns whether it moved any.
 bool BalanceDatabases(const std::vector<DatabaseIndex>& movable, Homes* homes, Board* board);
 
+/// If a node holds less than half as much as another, says why the largest databases of that other
+/// node stay where they are.
+[[nodiscard]] std::vector<std::string> ExplainStayingDatabases(
+    const std::vector<DatabaseIndex>& movable, Homes* homes, Board* board);
+
 /// Whether BalanceDatabases() would move any. It changes nothing.
 [[nodiscard]] bool AreDatabasesUneven(const std::vector<DatabaseIndex>& movable, Homes* homes,
                                       Board* board);

@@ -65,7 +65,7 @@ struct Replica {
 
 struct Shard {
   ShardId id;
-  std::size_t replica_n = 1;
+  std::size_t replica_n = 1;    ///< The effective number.
   std::vector<Replica> owners;  ///< No node twice.
   bool is_over = false;         ///< Its time has passed, so only late points reach it.
   /// The shard belongs to `_internal`. Balancing ignores it, and a plan accepts its loss.
@@ -76,6 +76,8 @@ struct Shard {
   bool is_excluded = false;           ///< A rebalance counts it, but does not change it.
   std::size_t policy = 0;             ///< Numbers the retention policies, without large gaps.
   DatabaseIndex database = kSpreadDatabase;
+  std::size_t minimum = 1;    ///< Its database's, as far as there are nodes.
+  std::size_t raised_by = 0;  ///< What the minimum has added to its policy's own factor.
 };
 
 /// A database that is kept together: each shard belongs on its first `replica_n` homes.
@@ -123,6 +125,7 @@ struct Move {
   std::uint64_t bytes = 0;
   std::string reason = {};
   DatabaseIndex database = kSpreadDatabase;
+  bool is_source_unlisted = false;
 };
 
 struct NewHomes {
@@ -149,6 +152,7 @@ struct Plan {
   std::vector<Usage> after;
   std::vector<NewHomes> homes = {};  ///< Only those that change.
   bool lacks_nodes = false;          ///< A shard is refused because no node can take a replica.
+  std::vector<std::string> notes = {};
 };
 
 }  // namespace almanac::supervisor::placement

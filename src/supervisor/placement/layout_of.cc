@@ -21,7 +21,8 @@ class LayoutBuilder {
  public:
   LayoutBuilder(const model::Cluster& cluster, const CensusReport& census, WallTime now,
                 const LayoutScope& scope)
-      : judge_(fitness::Evidence{census, cluster, now}),
+      : cluster_(cluster),
+        judge_(fitness::Evidence{census, cluster, now}),
         now_(now),
         scope_(scope),
         busy_(model::BusyShards(model::JobsOf(cluster))) {
@@ -68,18 +69,23 @@ class LayoutBuilder {
     }
     // A policy without shards gets its homes with its first group.
     database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
-      if (policy.shard_groups.summary().live_count == 0 && policy.replica_n > added.homes.size())
-        return;
-      added.factors.insert(std::max<std::size_t>(policy.replica_n, 1));
+      const std::size_t replicas = model::ReplicasOf(cluster_, database, policy);
+      if (policy.shard_groups.summary().live_count == 0 && replicas > added.homes.size()) return;
+      added.factors.insert(std::max<std::size_t>(replicas, 1));
     });
   }
 
   void AddGroup(const model::Database& database, const model::RetentionPolicy& policy,
                 const model::ShardGroup& group) {
     if (!group.is_live()) return;
+    const std::size_t replicas = std::max(model::ReplicasOf(cluster_, database, policy), 1U);
+    const std::size_t minimum =
+        model::RulesOf(cluster_).ReplicasOf(database.name, 1, layout_.nodes.size());
     for (const model::Shard& shard : group.shards) {
       if (scope_.only_shard.value_or(shard.id) != shard.id) continue;
-      Shard planned{shard.id, std::max<std::size_t>(policy.replica_n, 1), ReplicasOf(shard)};
+      Shard planned{shard.id, replicas, ReplicasOf(shard)};
+      planned.minimum = minimum;
+      planned.raised_by = replicas - std::max(policy.replica_n, 1U);
       planned.is_over = group.effective_end() <= now_.unix_nanos;
       planned.is_expendable = database.name == kMonitorDatabaseName;
       planned.is_excluded = !scope_.database.empty() && database.name != scope_.database;
@@ -185,6 +191,7 @@ class LayoutBuilder {
     return copy != nullptr && copy->is_hot;
   }
 
+  const model::Cluster& cluster_;
   const fitness::Judge judge_;
   const WallTime now_;
   const LayoutScope scope_;

@@ -86,11 +86,24 @@ std::map<std::string, model::JobId> JobsChangingOwners(const model::Cluster& clu
   return jobs;
 }
 
+std::set<std::string> StayingSplit(const model::Cluster& cluster, std::set<std::string> split) {
+  const model::PlannedOwners planned = OwnersAfterActiveJobs(cluster);
+  const std::map<std::string, model::JobId> jobs = JobsChangingOwners(cluster);
+  std::erase_if(split, [&](const std::string& name) {
+    const auto job = jobs.find(name);
+    return job != jobs.end() &&
+           model::FindJob(cluster, job->second)->state == model::JobState::kRunning &&
+           !model::IsSplitAfter(*model::FindDatabase(cluster, name), planned);
+  });
+  return split;
+}
+
 bool LacksReplicas(const model::Cluster& cluster, const model::Database& database) {
   const std::size_t nodes = cluster.public_state().data_nodes->nodes.size();
   bool lacks = false;
   database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
-    const std::size_t wanted = std::min<std::size_t>(policy.replica_n, nodes);
+    const std::size_t wanted =
+        std::min<std::size_t>(model::ReplicasOf(cluster, database, policy), nodes);
     policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
       if (lacks || !group->is_live()) return;
       for (const model::Shard& shard : group->shards) lacks = lacks || shard.owners.size() < wanted;

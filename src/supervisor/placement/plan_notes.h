@@ -23,7 +23,11 @@ namespace almanac::supervisor::placement {
 /// For each database in which a job will still change an owner, the newest such job.
 [[nodiscard]] std::map<std::string, model::JobId> JobsChangingOwners(const model::Cluster& cluster);
 
-/// Whether a shard of the database has fewer owners than its replication factor and the number of
+/// The `split` databases without those that a running job is gathering.
+[[nodiscard]] std::set<std::string> StayingSplit(const model::Cluster& cluster,
+                                                 std::set<std::string> split);
+
+/// Whether a shard of the database has fewer owners than its effective number and the number of
 /// data nodes allow, as after a refused refill.
 [[nodiscard]] bool LacksReplicas(const model::Cluster& cluster, const model::Database& database);
 

@@ -200,6 +200,18 @@ Plan PlanHeal(const Layout& layout) {
   return std::move(planning).Finish();
 }
 
+Plan PlanMinimum(const Layout& layout) {
+  Planning planning(layout);
+  for (const ShardIndex shard : planning.BySize()) {
+    const Shard& planned = layout.shards[shard];
+    if (planned.owners.empty() || planned.owners.size() >= planned.minimum) continue;
+    if (planning.Admit(shard)) planning.Fill(shard);
+  }
+  Plan plan = std::move(planning).Finish();
+  GroupMovesByDatabase(&plan);
+  return plan;
+}
+
 Plan PlanMove(const Layout& layout, ShardId shard, NodeIndex source, NodeIndex destination) {
   Planning planning(layout);
   const auto found = std::ranges::find(layout.shards, shard, &Shard::id);

@@ -45,6 +45,9 @@ struct RebalanceOptions {
 /// Replaces only the replicas of `lost`, which are down.
 [[nodiscard]] Plan PlanHeal(const Layout& layout, std::span<const NodeIndex> lost);
 
+/// Adds owners to the shards that have fewer than their minimum, and changes nothing else.
+[[nodiscard]] Plan PlanMinimum(const Layout& layout);
+
 /// One move or one refusal. `layout` needs to contain only that shard.
 [[nodiscard]] Plan PlanMove(const Layout& layout, ShardId shard, NodeIndex source,
                             NodeIndex destination);

@@ -130,15 +130,22 @@ class Planning {
     return false;
   }
 
-  /// Takes the shard off `node`, and gives it to another node unless enough replicas remain.
+  /// Takes the shard off `node`, and gives it to another node unless enough replicas remain. If no
+  /// node can take it from a running one, the policy's own factor is enough.
   void Evict(ShardIndex shard, NodeIndex node) {
     const auto staying = std::ranges::count_if(board_.owners(shard), [this](NodeIndex owner) {
       return layout_.nodes[owner].keeps_shards();
     });
-    if (static_cast<std::size_t>(staying) < layout_.shards[shard].replica_n) {
-      const NodeIndex to = Destination(shard, node);
-      if (to == kNoNode) return RefuseForLackOfNodes(shard);
-      board_.Add(shard, to);
+    const Shard& planned = layout_.shards[shard];
+    if (std::cmp_less(staying, planned.replica_n)) {
+      if (const NodeIndex to = Destination(shard, node); to != kNoNode) {
+        board_.Add(shard, to);
+      } else if (layout_.nodes[node].is_up() &&
+                 std::cmp_greater_equal(staying, planned.replica_n - planned.raised_by)) {
+        ++below_minimum_;
+      } else {
+        return RefuseForLackOfNodes(shard);
+      }
     }
     board_.Remove(shard, node);
   }
@@ -197,6 +204,7 @@ class Planning {
     return true;
   }
 
+  void Note(std::string text) { plan_.notes.push_back(std::move(text)); }
   void Warn(std::string text) { plan_.warnings.push_back(std::move(text)); }
 
   void WarnOfTooFewNodes() {
@@ -217,6 +225,11 @@ class Planning {
     board_.WriteTo(&plan_);
     homes_.WriteTo(&plan_);
     board_.room().AppendWarnings(&plan_.warnings);
+    if (below_minimum_ > 0) {
+      Warn("no other data node can take a replica, so the plan leaves " +
+           FormatCount(below_minimum_, "shard") +
+           " below the minimum of replicas, and a lost disk can lose points; add a data node");
+    }
     std::ranges::sort(plan_.refusals, {}, &Refusal::shard);
     const bool deletes = std::ranges::any_of(plan_.moves, [this](const Move& move) {
       return move.action >= Action::kMove && layout_.nodes[move.source].is_up();
@@ -298,6 +311,10 @@ class Planning {
                                             std::to_string(layout_.capacity_percent) +
                                             " % of its capacity; add a data node, or free space";
     }
+    if (layout_.shards[shard].raised_by > 0) {
+      return "the minimum is " + FormatCount(layout_.shards[shard].replica_n, "replica") +
+             ", and every other data node is an owner, down or draining; add a data node";
+    }
     return "the policy wants " + FormatCount(layout_.shards[shard].replica_n, "replica") +
            ", and every other data node is an owner, down or draining; add a data node" +
            (layout_.shards[shard].replica_n > 1 ? ", or lower the replication factor" : "");
@@ -307,6 +324,7 @@ class Planning {
   Board board_;
   Homes homes_;
   Plan plan_;
+  std::size_t below_minimum_ = 0;
 };
 
 }  // namespace almanac::supervisor::placement

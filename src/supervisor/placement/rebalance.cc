@@ -87,9 +87,14 @@ bool PlaceDatabases(const Layout& layout, const RebalanceOptions& options, Plann
   }
   // A limited job ends between two databases, so its length does not show that it was complete.
   if (options.is_repeat && options.moves_max == std::numeric_limits<std::size_t>::max()) {
-    return AreDatabasesUneven(movable, &planning->homes(), &planning->board());
+    if (AreDatabasesUneven(movable, &planning->homes(), &planning->board())) return true;
+  } else {
+    BalanceDatabases(movable, &planning->homes(), &planning->board());
   }
-  BalanceDatabases(movable, &planning->homes(), &planning->board());
+  for (std::string& note :
+       ExplainStayingDatabases(movable, &planning->homes(), &planning->board())) {
+    planning->Note(std::move(note));
+  }
   return false;
 }
 

@@ -13,9 +13,9 @@ namespace almanac::supervisor::placement {
 namespace {
 
 /// The events after which a rebalance may have a new reason to move a shard.
-constexpr std::array kUnsettlingActions = {"data-node",      "database.drop", "metadata",
-                                           "placement.rule", "policy.drop",   "policy.update",
-                                           "restore",        "setting",       "shard"};
+constexpr std::array kUnsettlingActions = {
+    "data-node",   "database.drop", "metadata", "placement.rule", "placement.min-replicas",
+    "policy.drop", "policy.update", "restore",  "setting",        "shard"};
 
 bool HasChangedSince(const model::Cluster& cluster, std::int64_t since) {
   const model::EventHistory& events = model::EventsOf(cluster.private_state());

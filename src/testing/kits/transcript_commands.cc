@@ -290,12 +290,19 @@ void Read(Line& l, SetHomes& c) {
 }
 /// Each db=NAME has the homes, and no rule of its own.
 void Read(Line& l, RestorePlacement& c) {
+  if (l.Flag("defaults")) c.rules = DefaultRules();
   c.rules.fallback = ParseEnum<PlacementRule>(l.Text("rule"));
   const std::vector<NodeId> homes = ReadNodes(l, "home");
   for (const std::string& name : l.Texts("db")) {
     c.rules.databases.push_back({.database = name, .homes = homes});
   }
 }
+void Read(Line& l, SetMinReplicas& c) {
+  c = {l.MaybeText("db").value_or(""), static_cast<std::uint32_t>(l.Number("replicas")),
+       l.Flag("inherited")};
+}
+void Read(Line& l, SettleReplicas& c) { c = {l.Number("raises")}; }
+void Read(Line& l, TruncateGroups& c) { c = {l.Time("time"), {ShardGroupId(l.Number("group"))}}; }
 void Read(Line& l, SetMaintenance& c) {
   c = {NodeId(l.Number("node")), static_cast<std::int64_t>(l.NumberOr("until", 0)),
        ReadNodes(l, "other")};

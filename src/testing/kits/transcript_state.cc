@@ -217,11 +217,18 @@ void DumpRules(const PlacementRules& rules, std::vector<std::string>& lines) {
   if (rules.fallback != PlacementRule::kUnset) {
     lines.push_back("placement" + Shown("rule", Name(rules.fallback)));
   }
-  for (const DatabaseHomes& each : rules.databases) {
+  if (rules.has_defaults()) {
+    lines.push_back("defaults" + Shown("rule", Name(rules.default_rule)) +
+                    Shown("min-replicas", std::uint64_t{rules.min_replicas}) +
+                    Shown("raises", rules.unsettled_raises));
+  }
+  rules.databases.ForEach([&](const DatabaseHomes& each) {
     std::string line = "homes" + Shown("of", each.database) + Shown("rule", Name(each.rule));
     for (const NodeId home : each.homes) line += Shown("node", home.value());
+    if (each.min_replicas != 0) line += Shown("min-replicas", std::uint64_t{each.min_replicas});
+    if (each.is_inherited) line += " inherited=true";
     lines.push_back(line + (each.is_chosen ? " chosen=true" : ""));
-  }
+  });
 }
 
 void DumpDisksAndMaintenance(const Cluster& cluster, std::vector<std::string>& lines) {

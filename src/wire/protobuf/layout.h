@@ -89,11 +89,11 @@ template <typename T, typename V>
 Defaulted(int, const char*, V T::*) -> Defaulted<T, V>;
 
 /// Any number of V in a vector.
-template <typename T, typename V>
+template <typename T, typename V, typename List = std::vector<V>>
 struct Repeated {
   std::uint32_t number;
   std::string_view name;
-  std::vector<V> T::* member;
+  List T::* member;
   static constexpr bool kIsRequired = false;
   static constexpr bool Accepts(WireType type) { return type == Value<V>::kType; }
 
@@ -108,10 +108,8 @@ struct Repeated {
     return true;
   }
   void Encode(const T& message, BackwardWriter& out) const {
-    const std::vector<V>& values = message.*member;
-    for (auto value = values.rbegin(); value != values.rend(); ++value) {
-      Value<V>::Encode(number, *value, out);
-    }
+    const List& values = message.*member;
+    for (std::size_t at = values.size(); at-- > 0;) Value<V>::Encode(number, values[at], out);
   }
 };
 

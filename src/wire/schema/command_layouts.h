@@ -246,6 +246,13 @@ struct Layout<model::DropShard> {
 };
 
 template <>
+struct Layout<model::TruncateGroups> {
+  using T = model::TruncateGroups;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "timestamp", &T::timestamp), Repeated(2, "groups", &T::groups)};
+};
+
+template <>
 struct Layout<model::TruncateShardGroups> {
   static constexpr auto kRows =
       std::tuple{Required(1, "Timestamp", &model::TruncateShardGroups::timestamp)};

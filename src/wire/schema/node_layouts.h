@@ -24,16 +24,23 @@ struct Value<model::DiskKind> : Varint<model::DiskKind> {};
 template <>
 struct Layout<model::DatabaseHomes> {
   using T = model::DatabaseHomes;
-  static constexpr auto kRows =
-      std::tuple{Required(1, "database", &T::database), Required(2, "rule", &T::rule),
-                 Repeated(3, "homes", &T::homes), Required(4, "is_chosen", &T::is_chosen)};
+  static constexpr auto kRows = std::tuple{Required(1, "database", &T::database),
+                                           Required(2, "rule", &T::rule),
+                                           Repeated(3, "homes", &T::homes),
+                                           Required(4, "is_chosen", &T::is_chosen),
+                                           Defaulted(5, "min_replicas", &T::min_replicas),
+                                           Defaulted(6, "is_inherited", &T::is_inherited)};
 };
 
 template <>
 struct Layout<model::PlacementRules> {
   using T = model::PlacementRules;
-  static constexpr auto kRows =
-      std::tuple{Required(1, "fallback", &T::fallback), Repeated(2, "databases", &T::databases)};
+  static constexpr auto kRows = std::tuple{
+      Required(1, "fallback", &T::fallback),
+      Repeated<T, model::DatabaseHomes, model::HomesByDatabase>{2, "databases", &T::databases},
+      Defaulted(3, "default_rule", &T::default_rule),
+      Defaulted(4, "min_replicas", &T::min_replicas),
+      Defaulted(5, "unsettled_raises", &T::unsettled_raises)};
 };
 
 template <>
@@ -54,6 +61,19 @@ template <>
 struct Layout<model::RestorePlacement> {
   using T = model::RestorePlacement;
   static constexpr auto kRows = std::tuple{Required(1, "rules", &T::rules)};
+};
+
+template <>
+struct Layout<model::SetMinReplicas> {
+  using T = model::SetMinReplicas;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "database", &T::database), Required(2, "replicas", &T::replicas),
+                 Required(3, "is_for_inherited", &T::is_for_inherited)};
+};
+
+template <>
+struct Layout<model::SettleReplicas> {
+  static constexpr auto kRows = std::tuple{Required(1, "raises", &model::SettleReplicas::raises)};
 };
 
 template <>

@@ -162,6 +162,8 @@ class Lab:
                     j = json.loads(self.http("GET", s["addr"], "/status", None, headers)[1])
                     last = j
                     if len(j["peers"] or []) == s["count"]:
+                        for target in serverctl.REFERENCE_PLACEMENT:
+                            self.http("POST", j["leader"] or s["addr"], target, None, headers)
                         return
                 elif what == "disjoined":
                     j = json.loads(self.http("GET", s["addr"], "/status", None, headers)[1])

@@ -149,6 +149,17 @@ class Client:
         return body
 
 
+#: These select spread databases without a minimum of replicas. The reference answers both with an error.
+REFERENCE_PLACEMENT = ("/placement?rule=spread&force=true", "/min-replicas?replicas=1")
+
+
+def place_as_the_reference(hostport):
+    client = Client(hostport)
+    for target in REFERENCE_PLACEMENT:
+        client.request("POST", target)
+    client.close()
+
+
 class Server:
     def __init__(self, template, single=True, meta=None, top=None, http=None, raft=None,
                  directory=None, log=None, env=None):
@@ -199,7 +210,7 @@ class Server:
                 if st == 200:
                     state = wire.decode_state(self.client.snapshot())
                     if len(state["MetaNodes"]) == 1:
-                        return
+                        return place_as_the_reference(self.http)
                 elif st in (400, 401):   # authentication is on
                     return
             except (OSError, http.client.HTTPException, StartError, wire.WireError) as e:

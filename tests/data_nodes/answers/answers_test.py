@@ -23,10 +23,11 @@ class Case(unittest.TestCase):
             self.skipTest("the fake data node cannot run these queries")
         single = self.enterContext(kit.Cluster(1))
         single.begin(1, copies=1)
-        self.cluster = self.enterContext(kit.Cluster(1, {"auto-refill": "true"})).form()
-        self.cluster.join_data(4, kit.QUICK)
-        if rule != "spread":
-            self.cluster.must("placement", rule)
+        self.cluster = self.enterContext(kit.Cluster(1))
+        self.cluster.keeps_defaults = True
+        self.cluster.form().join_data(4, kit.QUICK)
+        if rule == "spread":
+            self.cluster.must("placement", rule, "-force")
         self.cluster.create_database(DATABASE, 2)
         self.judge = answers_kit.Judge(self.cluster, single)
         self.days = 0

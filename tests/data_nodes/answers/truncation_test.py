@@ -28,15 +28,42 @@ class Truncation(job_kit.JobCase):
             node.query(f"CREATE CONTINUOUS QUERY {name} ON {DATABASE} {clause} BEGIN {select(name)} END")
         return node
 
-    def test_the_command_and_its_dry_run_name_the_queries_that_rewrite_results(self) -> None:
+    def cuts(self) -> dict[str, bool]:
+        return {each["Name"]: bool(each["RetentionPolicies"][0]["ShardGroups"][0].get("TruncatedAt"))
+                for each in self.cluster.metadata()["Databases"]}
+
+    def said(self, *words: str, status: int = 0) -> str:
+        done = self.cluster.ctl("truncate-shards", *words)
+        self.assertEqual(done.returncode, status, done)
+        return " ".join((done.stdout + done.stderr).split())
+
+    def test_only_a_cut_that_changes_owners_and_doubles_nothing_needs_no_force(self) -> None:
         node = self.begin_with_queries()
         self.assertEqual(self.cluster.ctl("truncate-shards").stderr, "", "no group is cut")
-        node.write(DATABASE, f"m v=1i {time.time_ns()}")
+        self.cluster.create_database("other", 1, shard_duration="5200w")
+        for database in (DATABASE, "other"):
+            node.write(database, f"m v=1i {time.time_ns()}")
+        self.assertRegex(self.said(), "^No shard group needs.* leaves out 2 shard groups, because the next would have")
+        self.assertEqual(self.cuts(), {DATABASE: False, "other": False})
+
+        self.add()
         named = f"continuous queries {DATABASE}.again, {DATABASE}.early can store"
-        self.assertIn(named, " ".join(self.cluster.must("truncate-shards", "-dry-run").split()))
-        done = self.cluster.ctl("truncate-shards")
-        self.assertEqual((done.returncode, done.stdout), (0, "Truncated shards.\n"))
-        self.assertIn(named, " ".join(done.stderr.split()))
+        for words in ((), ("-dry-run",), ("-db", DATABASE)):
+            self.assertIn(named, self.said(*words, status=1))
+        self.assertIn("does not exist", self.said("-db", "absent", status=1))
+        self.assertRegex(self.said("-db", "other", "-dry-run"), "end 1 shard group .* may hold points later than the cut")
+        self.assertEqual(self.cuts(), {DATABASE: False, "other": False})
+        self.assertIn("Truncated shards.", self.said("-db", "other"))
+        self.assertEqual(self.cuts(), {DATABASE: False, "other": True})
+        self.assertIn(named, self.said("-force"))
+        self.assertEqual(self.cuts(), {DATABASE: True, "other": True})
+
+    def test_a_new_duration_is_a_reason_to_cut(self) -> None:
+        (node,) = self.begin()
+        node.write(DATABASE, f"m v=1i {2 * job_kit.START + job_kit.DAY}")
+        self.assertIn("No shard group needs", self.said())
+        self.cluster.write_command("UpdateRetentionPolicy", Database=DATABASE, Name="rp", ShardGroupDuration=3600 * SECOND)
+        self.assertIn("Truncated shards.", self.said())
 
     def test_recomputing_removes_the_duplicates(self) -> None:
         if not scenario.REAL:
@@ -44,7 +71,7 @@ class Truncation(job_kit.JobCase):
         node = self.begin_with_queries()
         node.write(DATABASE, f"live v=1i {time.time_ns()}")
         began = time.time_ns() // SECOND * SECOND + SECOND
-        self.cluster.must("truncate-shards", "-delay", "3s")
+        self.cluster.must("truncate-shards", "-delay", "3s", "-force")
         cut = self.cluster.metadata()["Databases"][0]["RetentionPolicies"][0]["ShardGroups"][0]["TruncatedAt"]
         first = (cut + SECOND - 1) // SECOND * SECOND
         while time.time_ns() < first + 9 * SECOND:

@@ -41,7 +41,7 @@ class Labels(unittest.TestCase):
                 cluster.must("backup", "-strategy", "only-meta", os.path.join(cluster.root, name))
                 return glob.glob(os.path.join(cluster.root, name, "*.meta"))[0]
 
-            plain = backup("plain")
+            plain, unlabelled = backup("plain"), extras(server)
             label("east")
             labelled = backup("labelled")
             label("west")
@@ -57,7 +57,7 @@ class Labels(unittest.TestCase):
                 new.kill()
 
             cluster.must("restore", "-meta-only-overwrite-force", "-y", plain)
-            self.assertEqual(extras(server), b"")
+            self.assertEqual(extras(server), unlabelled)
             self.assertEqual(pc.request(server.http, "POST", "/restore", b"\xff")[0], 400)
 
 

@@ -12,7 +12,7 @@ import sys
 import time
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 ROOT = str(Path(__file__).resolve().parents[3])
 sys.path[:0] = [os.path.join(ROOT, folder) for folder in ("scripts/lib", "scripts/lib/nodes", "tests/cluster")]
@@ -36,7 +36,13 @@ GATEWAYS = False
 
 
 class Cluster(harness.Cluster):
-    """Meta servers (`nodes`) and data nodes (`data`). Leaving the `with` block kills all of them."""
+    """Meta servers (`nodes`) and data nodes (`data`). Leaving the `with` block kills all of them.
+
+    Most scenarios need to choose the owners and to start each job, so form() selects spread databases, no minimum of
+    replicas, and no `auto-refill` unless a server's environment has it. `keeps_defaults` turns that off.
+    """
+
+    keeps_defaults = False
 
     def __init__(self, size: int = 3, settings: Mapping[str, object] | None = None) -> None:
         super().__init__(size, settings)
@@ -58,6 +64,17 @@ class Cluster(harness.Cluster):
         super().__exit__(kind, *rest)
         if crashes:
             raise pc.ClusterError("\n".join(crashes))
+
+    def form(self) -> Self:
+        if self.keeps_defaults:
+            super().form()
+            return self
+        for node in self.nodes:
+            node.environment.setdefault("INFLUXDB_SHARDS_AUTO_REFILL", "false")
+        super().form()
+        if all(node.bin_dir == self.bin_dir for node in self.nodes):
+            self.place_as_the_reference()
+        return self
 
     def new_data(self, settings: data_node.Settings | None = None,
                  addresses: tuple[str, str] | None = None) -> data_node.DataNode:

@@ -43,6 +43,39 @@ class UpgradeCase(job_kit.JobCase):
                     or self.cluster.ctl("transfer-leader", server.http).returncode == 0, 30)
 
 
+class Defaults(UpgradeCase):
+    def layout(self, database):
+        return [sorted(node.name for node in owners) for owners in self.cluster.shards(database).values()]
+
+    def test_the_upgrade_moves_no_point_and_changes_no_load(self):
+        first, *_ = self.begin_with(1)
+        self.cluster.join_data(1, kit.QUICK)
+        for database, copies in (("one", 1), ("two", 2), ("kept", 2)):
+            self.cluster.create_database(database, copies)
+        self.cluster.must("placement", "together", "-db", "kept")
+        for database in ("one", "two", "kept"):
+            first.write(database, lines(range(100)), consistency="all")
+        before = {database: self.layout(database) for database in ("one", "two", "kept")}
+        self.upgrade(self.cluster.nodes[0])
+        found = wait_status(self.cluster, "the warning", lambda found: "single-replica-inherited" in codes(found))
+        self.assertEqual(codes(found), {"single-replica-inherited", "databases-split"})
+        placed = {each["name"]: (each["rule"], each["min-replicas"]) for each in self.cluster.answer("placement")["databases"]}
+        self.assertEqual(placed, {DATABASE: ("together", 1), "one": ("spread", 1), "two": ("spread", 2), "kept": ("together", 2)})
+        for database, owners in before.items():
+            first.write(database, lines(range(100), day=1), consistency="all")
+            self.assertCountEqual(self.layout(database), owners * 2)
+        self.assertEqual(self.cluster.answer("jobs")["jobs"], [])
+
+        (reason,) = (each for each in found["reasons"] if each["code"] == "single-replica-inherited")
+        add_one, _, _, accept_all = (command.split()[1:] for command in reason["commands"])
+        self.cluster.must(*add_one)
+        self.cluster.must(*accept_all)
+        wait_status(self.cluster, "the warning ends", lambda found: codes(found) == {"databases-split"} and any(
+            job["finished"] for job in self.cluster.answer("jobs")["jobs"]), 60)
+        self.assert_only_on(self.owners())
+        self.assertEqual((len(self.owners()), self.layout("one")[0]), (2, before["one"][0]))
+
+
 class Moves(UpgradeCase):
     def reach(self, job, step):
         if step == "copy":

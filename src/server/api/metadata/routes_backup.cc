@@ -29,6 +29,10 @@ Result<store::Executed> RestoreWithExtras(const Call& call) {
     return tl::unexpected(fits.error());
   }
   auto& [state, extras] = *backup;
+  for (const model::Command& command : extras) {
+    const Status open = store.CheckFeature(model::RequiredLevel(command));
+    if (!open) return tl::unexpected(open.error());
+  }
   model::RemoveInheritedGrants(state, extras);
   const auto execute = [&](const model::Command& command) {
     return store::ExecuteAndWait(store, call.context().clock, command, call.origin());

@@ -17,6 +17,7 @@
 #include "base/text/ascii.h"
 #include "model/jobs/barrier_database.h"
 #include "model/lookups.h"
+#include "model/placement/homes.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/health/shard_map.h"
@@ -105,7 +106,7 @@ boost::json::object BrowsedDatabaseJson(const model::Database& database, FaultCo
         {"default", policy.name == database.default_retention_policy},
         {"duration", FormatGoDuration(Duration(policy.duration))},
         {"shard-duration", FormatGoDuration(Duration(policy.shard_group_duration))},
-        {"replication", policy.replica_n},
+        {"replication", model::ReplicasOf(*census.cluster, database, policy)},
         {"groups", policy.shard_groups.summary().live_count},
         {"bytes", bytes},
         {"subscriptions", policy.subscriptions.size()},
@@ -177,7 +178,8 @@ Result<boost::json::object> WithMapSource(Call& call, const model::Cluster& clus
   const auto census = call.context().data.census.report();
   const auto moving = BusyTasks(model::JobsOf(cluster));
   return render(ShardMapSource{supervisor::fitness::Judge(*census), moving,
-                               LiveGroupsIn(*policy, query.range), policy->replica_n});
+                               LiveGroupsIn(*policy, query.range),
+                               model::ReplicasOf(cluster, *database, *policy)});
 }
 
 boost::json::object MapColumnJson(const ShardMapColumn& column) {

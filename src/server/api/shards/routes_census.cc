@@ -19,6 +19,7 @@
 #include "model/conditions/evidence.h"
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
+#include "model/placement/homes.h"
 #include "model/placement/placement.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
@@ -100,7 +101,8 @@ boost::json::array FaultsJson(const supervisor::CensusReport& report, std::set<S
     if (!shard || shards.size() >= supervisor::ShardTally::kFaultsMax) continue;
     const supervisor::ShardFault fault{
         id, shard.database->name, shard.policy->name,
-        Classify(judge, {id, shard.owners->list(), {}}, shard.policy->replica_n)};
+        Classify(judge, {id, shard.owners->list(), {}},
+                 model::ReplicasOf(*report.cluster, *shard.database, *shard.policy))};
     shards.push_back(FaultJson(report, fault, /*is_lost=*/true));
   }
   return shards;
@@ -246,18 +248,15 @@ void ReplyFromCensus(
 }
 
 void PreviewTruncation(const CallPtr& call) {
-  const auto delay = ParseGoDuration(call->Parameter("delay"));
-  if (!delay) return call->Fail(400, delay.error().message);
-  const ApiContext& context = call->context();
-  const auto cluster = context.store.view()->cluster;
-  const auto report = context.data.census.report();
-  const model::UnixNanos at = ClampedSum(context.clock.WallNow().unix_nanos, delay->count());
-  supervisor::Preview preview;
-  preview.refusal = WhyNotTruncate(
-      supervisor::fitness::Judge(supervisor::fitness::Evidence{*report, *cluster}), at);
-  boost::json::object answer = PreviewJson(preview, *cluster, ShardId());
-  answer["warning"] = WarnOfRewritingQueries(*cluster, at);
-  call->Json(boost::json::serialize(answer));
+  WithTruncationPlan(call, /*needs_leader=*/false, [call](const TruncationPlan& plan) {
+    supervisor::Preview preview;
+    preview.refusal = plan.refusal;
+    boost::json::object answer =
+        PreviewJson(preview, *call->context().store.view()->cluster, ShardId());
+    answer["warning"] = plan.warning;
+    answer["groups"] = plan.groups.size();
+    call->Json(boost::json::serialize(answer));
+  });
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
 #include "supervisor/gateways/down_members.h"
+#include "wire/gateway_protocol.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -48,6 +49,7 @@ void AwaitReadVerdict(const CallPtr& call) {
   supervisor::VerdictRequest request{parameters.Node("node"), parameters.Number("start"),
                                      ParseUnsigned(call->Parameter("known"))};
   if (!parameters.Accept()) return;
+  request.has_long_pool = call->request().headers.Get(wire::kLongPoolHeader).has_value();
   request.done = [call](const Result<supervisor::ReadVerdict>& verdict) {
     if (!verdict) return call->Fail(verdict.error());
     ReplyWithReadVerdict(call, std::to_string(verdict->id), *verdict);

@@ -1,6 +1,6 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-// Routes on the placement rules: GET and POST /placement.
+// Routes on the placement rules: GET and POST /placement, and POST /min-replicas.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -11,6 +11,7 @@
 #include <boost/json.hpp>
 
 #include "base/numbers.h"
+#include "base/text/lists.h"
 #include "model/apply/apply.h"
 #include "model/events/event.h"
 #include "model/jobs/barrier_database.h"
@@ -41,17 +42,20 @@ boost::json::array TcpAddressesJson(const TcpAddresses& addresses, const Ids& id
   return out;
 }
 
-boost::json::object DatabasePlacementJson(const model::PlacementRules& rules,
+boost::json::object DatabasePlacementJson(const model::Cluster& cluster,
                                           const TcpAddresses& addresses,
                                           const model::Database& database) {
-  const model::DatabaseHomes* stored = rules.Find(database.name);
-  const model::DatabaseHomes entry = stored == nullptr ? model::DatabaseHomes() : *stored;
+  const model::PlacementRules& rules = model::RulesOf(cluster);
+  const model::DatabaseHomes entry = rules.EntryOf(database.name);
   const bool is_split = database.name != model::kInternalDatabase && model::IsSplit(database);
   std::set<NodeId> owners;
+  std::set<std::uint32_t> counts;
   bool is_away = false;
   database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+    const std::uint32_t replicas = model::ReplicasOf(cluster, database, policy);
+    counts.insert(replicas);
     const auto first = entry.homes.begin();
-    const auto end = first + std::min<std::ptrdiff_t>(std::ssize(entry.homes), policy.replica_n);
+    const auto end = first + std::min<std::ptrdiff_t>(std::ssize(entry.homes), replicas);
     policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
       if (!group->is_live()) return;
       for (const model::Shard& shard : group->shards) {
@@ -69,6 +73,12 @@ boost::json::object DatabasePlacementJson(const model::PlacementRules& rules,
           {"homes", TcpAddressesJson(addresses, entry.homes)},
           {"chosen", entry.is_chosen},
           {"nodes", TcpAddressesJson(addresses, owners)},
+          {"replicas", boost::json::array(counts.begin(), counts.end())},
+          {"min-replicas", rules.MinReplicasOf(database.name)},
+          {"own-minimum", entry.min_replicas != 0},
+          {"inherited-minimum", entry.is_inherited},
+          {"divided", !is_split && database.name != model::kInternalDatabase &&
+                          model::HasDividedGroups(database)},
           {"split", is_split},
           {"needs-rebalance", is_together && (is_split || is_away)}};
 }
@@ -85,7 +95,7 @@ boost::json::object PlacementJson(const model::Cluster& cluster, const std::stri
   boost::json::array databases;
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
     if (model::IsBarrier(database) || (!only.empty() && database.name != only)) return;
-    boost::json::object entry = DatabasePlacementJson(rules, addresses, database);
+    boost::json::object entry = DatabasePlacementJson(cluster, addresses, database);
     if (const auto job = jobs.find(database.name); job != jobs.end()) {
       entry["job"] = job->second.value();
     } else if (entry["split"] == true && supervisor::placement::LacksReplicas(cluster, database)) {
@@ -93,7 +103,8 @@ boost::json::object PlacementJson(const model::Cluster& cluster, const std::stri
     }
     databases.push_back(std::move(entry));
   });
-  return {{"default", rules.fallback == model::PlacementRule::kTogether ? "together" : "spread"},
+  return {{"default", model::Name(rules.ClusterRule())},
+          {"min-replicas", rules.MinReplicasOf("")},
           {"databases", std::move(databases)}};
 }
 
@@ -153,12 +164,34 @@ std::string ReadPlacedDatabase(const CallPtr& call, bool must_exist, JobParamete
   return database;
 }
 
+/// Empty if the command spreads nothing, or every data node has a gateway. It blocks.
+std::string WhyNotSpread(const ApiContext& context, const model::SetPlacementRule& command) {
+  const auto cluster = context.store.view()->cluster;
+  const auto next = model::Apply(cluster, command, {}).next;
+  if (!model::RulesOf(*cluster).IsTogether(command.database) ||
+      model::RulesOf(*next).IsTogether(command.database)) {
+    return "";
+  }
+  const auto report = context.data.census.Refresh();
+  if (!report) return "cannot check the gateways: " + report.error().message;
+  std::vector<std::string> nodes;
+  for (const supervisor::DataNodeReport& node : (*report)->nodes) {
+    if (!node.gateway_start) nodes.push_back(node.node.tcp_address);
+  }
+  if (nodes.empty()) return "";
+  return "no gateway has responded for " + NameList("data node", nodes, 3) +
+         ", so queries on a spread database would return nothing at random; add gateways "
+         "(docs/gateway_setup.md), or accept that with -force";
+}
+
 /// It blocks, so run it on a worker thread.
-void StorePlacementRule(const CallPtr& call, const model::SetPlacementRule& command,
-                        bool is_dry_run) {
+template <typename Change>
+void StorePlacementChange(const CallPtr& call, const Change& command, bool is_dry_run) {
   const ApiContext& context = call->context();
   model::Applied applied;
   if (is_dry_run) {
+    const Status open = context.store.CheckFeature(model::RequiredLevel(command));
+    if (!open) return FailJobRequest(call, open.error());
     applied = model::Apply(context.store.view()->cluster, command, {});
   } else {
     const auto done = store::ExecuteAndWait(context.store, context.clock, command, call->origin());
@@ -208,9 +241,33 @@ void ChangePlacement(const CallPtr& call) {
         ReadHomes(*call->context().store.view()->cluster, call->Parameter("on"), &parameters);
   }
   const bool is_dry_run = parameters.Flag("dry-run");
+  // A restore stores rules in advance, and has warned of their effect.
+  const bool is_forced = parameters.Flag("force") || parameters.Flag("in-advance");
+  if (!parameters.Accept()) return;
+  OnDataWorker(call, [call, command = std::move(command), is_dry_run, is_forced] {
+    const std::string refusal = is_forced ? "" : WhyNotSpread(call->context(), command);
+    if (!refusal.empty()) return call->Fail(409, refusal);
+    StorePlacementChange(call, command, is_dry_run);
+  });
+}
+
+void ChangeMinReplicas(const CallPtr& call) {
+  JobParameters parameters(call);
+  const std::string text = call->Parameter("replicas");
+  const std::uint64_t replicas = ParseUnsigned(text).value_or(0);
+  if (text != "default" && (replicas == 0 || replicas > model::kMinReplicasMax)) {
+    parameters.Reject("the minimum must be default, or a number from 1 to " +
+                      std::to_string(model::kMinReplicasMax));
+  }
+  model::SetMinReplicas command{ReadPlacedDatabase(call, /*must_exist=*/true, &parameters),
+                                static_cast<std::uint32_t>(replicas), parameters.Flag("inherited")};
+  if (command.is_for_inherited && !command.database.empty()) {
+    parameters.Reject("'inherited' excludes 'db'");
+  }
+  const bool is_dry_run = parameters.Flag("dry-run");
   if (!parameters.Accept()) return;
   OnDataWorker(call, [call, command = std::move(command), is_dry_run] {
-    StorePlacementRule(call, command, is_dry_run);
+    StorePlacementChange(call, command, is_dry_run);
   });
 }
 

@@ -1,6 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 // Routes on shards: /copy-shard, /remove-shard, /truncate-shards.
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/truncation.h"
+#include "store/execute_and_wait.h"
 #include "supervisor/census/census.h"
 #include "supervisor/fitness/standing.h"
 
@@ -91,27 +93,36 @@ void RemoveShard(const CallPtr& call) {
   });
 }
 
-void TruncateShards(const CallPtr& call) {
+void WithTruncationPlan(const CallPtr& call, bool needs_leader,
+                        std::function<void(const TruncationPlan&)> use) {
   const auto delay = ParseGoDuration(call->Parameter("delay"));
   if (!delay) return call->Fail(400, delay.error().message);
-  if (!call->context().member.leadership().is_serving) return call->RedirectToLeader();
-  const std::int64_t at = ClampedSum(call->context().clock.WallNow().unix_nanos, delay->count());
-  const auto before = call->context().store.view()->cluster;
-  const auto report = call->context().data.census.report();
-  const std::string refusal = WhyNotTruncate(
-      supervisor::fitness::Judge(supervisor::fitness::Evidence{*report, *before}), at);
-  if (!refusal.empty()) return call->Fail(400, refusal);
-  const auto on_truncated = [call, at, before](const Result<store::Executed>& executed) {
-    if (!executed) return call->Fail(executed.error());
-    if (!executed->outcome.ok()) return call->Fail(500, executed->outcome.error);
-    // The truncation has succeeded, so a busy server must not report a failure.
-    if (!call->context().workers.data.Submit([call, at, before] {
-          ReplyCompleted(call, {WarnOfTruncation(&call->context().data.census, *before, at)});
-        })) {
-      ReplyCompleted(call, {WarnOfTruncation(nullptr, *before, at)});
+  if (needs_leader && !call->context().member.leadership().is_serving) {
+    return call->RedirectToLeader();
+  }
+  OnDataWorker(call, [call, delay = *delay, use = std::move(use)] {
+    const ApiContext& context = call->context();
+    const auto report = context.data.census.Refresh().value_or(context.data.census.report());
+    const auto cluster = context.store.view()->cluster;
+    use(PlanTruncation(
+        cluster, *report,
+        {ClampedSum(context.clock.WallNow().unix_nanos, delay.count()), call->Parameter("db"),
+         call->Parameter("force") == "true", context.store.SilentDataNodes()}));
+  });
+}
+
+void TruncateShards(const CallPtr& call) {
+  WithTruncationPlan(call, /*needs_leader=*/true, [call](const TruncationPlan& plan) {
+    if (!plan.refusal.empty()) return call->Fail(400, plan.refusal);
+    if (plan.cuts_all || !plan.groups.empty()) {
+      const auto executed = store::ExecuteAndWait(call->context().store, call->context().clock,
+                                                  plan.ToCommand(), call->origin());
+      if (!executed) return call->Fail(executed.error());
+    } else {
+      call->SetHeader("Almanac-Unchanged", "true");
     }
-  };
-  call->context().store.ExecuteOwn(model::TruncateShardGroups{at}, call->origin(), on_truncated);
+    ReplyCompleted(call, {plan.warning});
+  });
 }
 
 }  // namespace almanac::server::routes

@@ -7,6 +7,7 @@
 #include "base/go/go_time.h"
 #include "base/numbers.h"
 #include "http/error_body.h"
+#include "model/placement/homes.h"
 
 namespace almanac::server {
 namespace {
@@ -63,9 +64,10 @@ std::string ShardsJson::Next(std::size_t bytes) {
   while (place_ < places_.size() && out.size() < bytes) {
     const model::RetentionPolicy& policy = *places_[place_].policy;
     if (group_ == 0) {
-      policy_fields_ = ",\"database\":" + Quote(places_[place_].database->name) +
-                       ",\"retention-policy\":" + Quote(policy.name) +
-                       ",\"replica-n\":" + std::to_string(policy.replica_n);
+      policy_fields_ =
+          ",\"database\":" + Quote(places_[place_].database->name) +
+          ",\"retention-policy\":" + Quote(policy.name) + ",\"replica-n\":" +
+          std::to_string(model::ReplicasOf(*cluster_, *places_[place_].database, policy));
     }
     AddGroup(policy, *policy.shard_groups.at(group_), out);
     if (++group_ < policy.shard_groups.size()) continue;

@@ -3,30 +3,23 @@
 #include "server/api/shards/truncation.h"
 
 #include <algorithm>
+#include <map>
 #include <vector>
 
 #include "base/text/lists.h"
 #include "base/text/quantities.h"
+#include "model/apply/apply.h"
 #include "model/events/event.h"
+#include "model/lookups.h"
 #include "model/queries/query_reach.h"
 #include "supervisor/census/shard_notes.h"
+#include "supervisor/fitness/judge.h"
+#include "supervisor/fitness/standing.h"
 
 namespace almanac::server {
 namespace {
 
-/// The warning travels in a header.
 constexpr std::size_t kRewritingQueriesNamed = 10;
-
-std::vector<const model::ShardGroup*> GroupsCutAt(const model::Cluster& before,
-                                                  model::UnixNanos at) {
-  std::vector<const model::ShardGroup*> cut;
-  supervisor::ForEachKeptGroup(before,
-                               [&](const auto&, const auto&, const model::ShardGroup& group) {
-                                 if (group.effective_end() > std::max(at, group.start_time))
-                                   cut.push_back(&group);
-                               });
-  return cut;
-}
 
 /// Whether consecutive runs compute the same interval.
 bool RewritesResults(const model::QueryReach& query) {
@@ -34,24 +27,68 @@ bool RewritesResults(const model::QueryReach& query) {
   return query.interval > 0 && std::max(query.resample_for, query.interval) > every;
 }
 
-/// The listings do not tell the times of a group's points.
-std::string WarnOfCutPoints(supervisor::Census* census, const model::Cluster& before,
-                            model::UnixNanos at) {
-  const std::vector<const model::ShardGroup*> cut = GroupsCutAt(before, at);
-  if (cut.empty()) return "";
-  const auto report = census != nullptr ? census->Refresh().value_or(nullptr) : nullptr;
-  const auto has_points = [&](const model::Shard& shard) {
-    if (!report || supervisor::HasHadPoints(before, shard.id)) return true;
-    return std::ranges::any_of(report->nodes, [&](const supervisor::DataNodeReport& node) {
-      const supervisor::ListedCopy* copy = node.listing ? node.listing->Find(shard.id) : nullptr;
-      return copy != nullptr && copy->has_points();
+std::map<NodeId, std::size_t> ShardsByOwner(const model::ShardGroup& group) {
+  std::map<NodeId, std::size_t> counts;
+  for (const model::Shard& shard : group.shards) {
+    for (const model::ShardOwner& owner : shard.owners) ++counts[owner.node_id];
+  }
+  return counts;
+}
+
+/// Whether the group that `next` creates in `truncated` is any different from `group`.
+bool ChangesAnything(const model::ShardGroup& group, const model::CreateShardGroup& next,
+                     const std::shared_ptr<const model::Cluster>& truncated,
+                     const model::EntryContext& entry) {
+  const auto cluster = model::Apply(truncated, next, entry).next;
+  const model::RetentionPolicy* policy =
+      model::FindDatabase(*cluster, next.database)->retention_policies.Find(next.policy);
+  const model::ShardGroup* created = model::FindGroupAt(policy->shard_groups, next.timestamp);
+  return created == nullptr || created->end_time != group.effective_end() ||
+         created->shards.size() != group.shards.size() ||
+         ShardsByOwner(*created) != ShardsByOwner(group);
+}
+
+/// Names the queries that write a result more than once into one of `policies`.
+std::string DescribeRewritingQueries(const model::Cluster& cluster,
+                                     const std::set<const model::RetentionPolicy*>& policies) {
+  std::vector<std::string> names;
+  cluster.public_state().databases.ForEach([&](const model::Database& database) {
+    database.continuous_queries.ForEach([&](const model::ContinuousQuery& query) {
+      const model::QueryReach reach = model::ParseQueryReach(database.name, query.query);
+      const auto& [name, policy] = reach.target;
+      const model::Database* target = model::FindDatabase(cluster, name);
+      if (target != nullptr && RewritesResults(reach) &&
+          policies.contains(target->retention_policies.Find(
+              policy.empty() ? target->default_retention_policy : policy))) {
+        names.push_back(model::EventText(database.name + "." + query.name));
+      }
     });
-  };
-  const auto written = std::ranges::count_if(cut, [&](const model::ShardGroup* group) {
-    return std::ranges::any_of(group->shards, has_points);
   });
+  if (names.empty()) return "";
+  return (names.size() == 1 ? "continuous query " : "continuous queries ") +
+         AbridgeList(names, kRewritingQueriesNamed) +
+         " can store the results just after the cut twice, because of RESAMPLE; see "
+         "docs/data_nodes.md#truncate-shards-can-duplicate-later-points";
+}
+
+/// The listings do not tell the times of a group's points.
+std::string WarnOfCutPoints(const model::Cluster& cluster, const supervisor::CensusReport& report,
+                            const std::set<ShardGroupId>& cut) {
+  const auto has_points = [&](const model::Shard& shard) {
+    return supervisor::HasHadPoints(cluster, shard.id) ||
+           std::ranges::any_of(report.nodes, [&](const supervisor::DataNodeReport& node) {
+             const supervisor::ListedCopy* copy =
+                 node.listing ? node.listing->Find(shard.id) : nullptr;
+             return copy != nullptr && copy->has_points();
+           });
+  };
+  std::uint64_t written = 0;
+  supervisor::ForEachKeptGroup(
+      cluster, [&](const auto&, const auto&, const model::ShardGroup& group) {
+        if (cut.contains(group.id) && std::ranges::any_of(group.shards, has_points)) ++written;
+      });
   if (written == 0) return "";
-  return FormatCount(static_cast<std::uint64_t>(written), "truncated shard group") +
+  return FormatCount(written, "truncated shard group") +
          " may hold points later than the cut; a batch that spans the cut adds more; those "
          "stay readable, so writing them again duplicates them; DELETE such points before you "
          "write them again";
@@ -59,27 +96,57 @@ std::string WarnOfCutPoints(supervisor::Census* census, const model::Cluster& be
 
 }  // namespace
 
-// A query's target is not parsed, and a truncation cuts the current groups of all databases.
-std::string WarnOfRewritingQueries(const model::Cluster& before, model::UnixNanos at) {
-  std::vector<std::string> names;
-  before.public_state().databases.ForEach([&](const model::Database& database) {
-    database.continuous_queries.ForEach([&](const model::ContinuousQuery& query) {
-      if (!RewritesResults(model::ParseQueryReach(database.name, query.query))) return;
-      names.push_back(model::EventText(database.name + "." + query.name));
-    });
-  });
-  if (names.empty() || GroupsCutAt(before, at).empty()) return "";
-  return (names.size() == 1 ? "continuous query " : "continuous queries ") +
-         AbridgeList(names, kRewritingQueriesNamed) +
-         " can store the results just after the cut twice, because of RESAMPLE; see "
-         "docs/data_nodes.md#truncate-shards-can-duplicate-later-points";
+model::Command TruncationPlan::ToCommand() const {
+  if (cuts_all) return model::TruncateShardGroups{at};
+  return model::TruncateGroups{at, {groups.begin(), groups.end()}};
 }
 
-std::string WarnOfTruncation(supervisor::Census* census, const model::Cluster& before,
-                             model::UnixNanos at) {
-  const std::string points = WarnOfCutPoints(census, before, at);
-  const std::string queries = WarnOfRewritingQueries(before, at);
-  return points + (points.empty() || queries.empty() ? "" : "; ") + queries;
+TruncationPlan PlanTruncation(const std::shared_ptr<const model::Cluster>& cluster,
+                              const supervisor::CensusReport& report,
+                              const TruncationOrder& order) {
+  TruncationPlan plan{.at = order.at};
+  if (!order.database.empty() && model::FindDatabase(*cluster, order.database) == nullptr) {
+    plan.refusal = "database \"" + model::EventText(order.database) + "\" does not exist";
+    return plan;
+  }
+  model::EntryContext entry;
+  entry.silent_data_nodes = order.silent_nodes;
+  const auto truncated = model::Apply(cluster, model::TruncateShardGroups{order.at}, entry).next;
+  std::set<const model::RetentionPolicy*> policies;
+  std::uint64_t left = 0;
+  cluster->public_state().databases.ForEach([&](const model::Database& database) {
+    if (!order.database.empty() && database.name != order.database) return;
+    database.retention_policies.ForEach([&](const model::RetentionPolicy& policy) {
+      policy.shard_groups.ForEach([&](const model::Ref<model::ShardGroup>& group) {
+        const model::UnixNanos cut = std::max(order.at, group->start_time);
+        if (!group->is_live() || group->effective_end() <= cut) return;
+        if (order.is_forced ||
+            ChangesAnything(*group, {database.name, policy.name, cut}, truncated, entry)) {
+          plan.groups.insert(group->id);
+          policies.insert(&policy);
+        } else {
+          ++left;
+        }
+      });
+    });
+  });
+  plan.cuts_all = order.database.empty() && left == 0;
+
+  const std::string queries = DescribeRewritingQueries(*cluster, policies);
+  plan.refusal = WhyNotTruncate(
+      supervisor::fitness::Judge(supervisor::fitness::Evidence{report, *cluster}), plan.groups);
+  if (plan.refusal.empty() && !queries.empty() && !order.is_forced) {
+    plan.refusal = queries + "; choose another database with -db, or accept that with -force";
+  }
+  std::vector<std::string> warnings = {WarnOfCutPoints(*cluster, report, plan.groups),
+                                       order.is_forced ? queries : ""};
+  if (left > 0) {
+    warnings.push_back("the cut leaves out " + FormatCount(left, "shard group") +
+                       ", because the next would have the same owners and duration");
+  }
+  std::erase(warnings, "");
+  plan.warning = FormatList(warnings, "; ");
+  return plan;
 }
 
 }  // namespace almanac::server

@@ -1,25 +1,43 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which points can appear twice after a truncation of the shard groups (docs/data_nodes.md).
+// Which shard groups `truncate-shards` cuts. A point that is written again after a cut can appear
+// twice (docs/data_nodes.md), so it cuts only where that changes something.
 //
-// Layer: server/api.
+// Layer: server/api. Pure.
 #pragma once
 
+#include <memory>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "model/cluster.h"
-#include "supervisor/census/census.h"
+#include "model/commands.h"
+#include "supervisor/census/census_report.h"
 
 namespace almanac::server {
 
-/// Names the continuous queries that write a result more than once, if truncating `before` at `at`
-/// cuts any group. Otherwise it returns an empty text.
-[[nodiscard]] std::string WarnOfRewritingQueries(const model::Cluster& before, model::UnixNanos at);
+struct TruncationOrder {
+  model::UnixNanos at = 0;
+  std::string database;  ///< Empty: all.
+  bool is_forced = false;
+  std::vector<NodeId> silent_nodes;  ///< New groups avoid them.
+};
 
-/// That warning, after one about the groups that have points. Empty if neither applies. It lists
-/// the data nodes, and therefore blocks, unless `census` is null.
-[[nodiscard]] std::string WarnOfTruncation(supervisor::Census* census, const model::Cluster& before,
-                                           model::UnixNanos at);
+struct TruncationPlan {
+  model::UnixNanos at = 0;
+  std::set<ShardGroupId> groups{};
+  bool cuts_all = false;
+  std::string refusal{};
+  std::string warning{};
+
+  [[nodiscard]] model::Command ToCommand() const;
+};
+
+/// It visits all shard groups.
+[[nodiscard]] TruncationPlan PlanTruncation(const std::shared_ptr<const model::Cluster>& cluster,
+                                            const supervisor::CensusReport& report,
+                                            const TruncationOrder& order);
 
 }  // namespace almanac::server

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/os/await.h"
 #include "base/text/hex.h"
+#include "model/placement/homes.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/peer/asking.h"
 #include "server/membership/waiting.h"
@@ -64,6 +65,10 @@ bool WasSuperseded(const model::Cluster& cluster, const consensus::Configuration
   return std::ranges::any_of(MembersOf(cluster), [&](const model::Member& member) {
     return member.http_address == request.voter_address && configuration.HasVoter(member.raft_id);
   });
+}
+
+bool IsInUse(const model::PublicState& state) {
+  return !state.data_nodes->nodes.empty() || model::HasUserDatabases(state);
 }
 
 }  // namespace
@@ -176,6 +181,13 @@ Result<Removals::Progress> Removals::RemoveAsLeader(const RemovalRequest& reques
                   request.http_address +
                       " is now the only member, and removing it deletes all metadata; repeat the "
                       "command if that is intended");
+    }
+    if (!request.is_forced && IsInUse(view->cluster->public_state())) {
+      return Fail(ErrorCode::kPrecondition,
+                  request.http_address +
+                      " is the last meta node, and removing it deletes the metadata of the data "
+                      "nodes and databases that still exist; add another meta node first, or use "
+                      "remove-meta -force");
     }
     if (const Status reset = ResetLone(target, request.origin); !reset)
       return tl::unexpected(reset.error());
