@@ -16,6 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 
 import scenario  # noqa: E402
 import wide_kit  # noqa: E402
+from wide_databases import rebalancing, with_databases  # noqa: E402
 from wide_status import cpu_ms, with_copies  # noqa: E402
 
 import data_node  # noqa: E402  # isort: skip
@@ -127,7 +128,7 @@ def compare(what: str, measure: Callable[[int], Costs], size: int) -> None:
 
 def main() -> None:
     parts = {"nodes": (with_nodes, 10), "shards": (with_shards, 1000), "verification": (verifying, 24),
-             "copies": (with_copies, 10_000)}
+             "copies": (with_copies, 10_000), "databases": (with_databases, 1000), "rebalance": (rebalancing, 100)}
     parser = argparse.ArgumentParser(prog="./dev bench wide", description=__doc__)
     parser.add_argument("-bin", required=True, help=argparse.SUPPRESS)
     parser.add_argument("-only", choices=parts)
@@ -135,7 +136,7 @@ def main() -> None:
     wide_kit.use_programs(os.path.abspath(options.bin))
     for name, (measure, size) in parts.items():
         if options.only in (None, name):
-            compare("shards" if name == "verification" else name, measure, size)
+            compare({"verification": "shards", "rebalance": "databases"}.get(name, name), measure, size)
 
 
 if __name__ == "__main__":
