@@ -45,6 +45,8 @@ install(SCRIPT ${CMAKE_BINARY_DIR}/bundle/install_backup_timer.cmake COMPONENT t
 # With the tool, because docs/production.md fills them in on a host that runs no server.
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/conf/examples DESTINATION share/almanac COMPONENT tool)
 install(FILES ${CMAKE_SOURCE_DIR}/deploy/haproxy.cfg DESTINATION share/almanac/examples COMPONENT tool)
+install(PROGRAMS ${CMAKE_SOURCE_DIR}/deploy/ansible/plugins/module_utils/haproxy_helper.py
+        DESTINATION share/almanac/examples RENAME almanac-haproxy COMPONENT tool)
 # The script is in the chart's folder, because Helm reads no file outside it.
 set(repair_script ${CMAKE_SOURCE_DIR}/deploy/helm/almanac/files/repair.sh)
 install(PROGRAMS ${repair_script} DESTINATION share/almanac/examples RENAME influxd-repair COMPONENT tool)

@@ -147,7 +147,11 @@ services:
       start_period: 2m
   balancer:
     <<: *container
-    entrypoint: [/usr/sbin/haproxy, -W, -db, -f, /run/compose/haproxy.cfg]
+    # With a listener for IPv6, HAProxy would not start on a kernel that lacks it.
+    entrypoint:
+      - /bin/bash
+      - -c
+      - test -e /proc/net/if_inet6 && export ALMANAC_IPV6=1; exec /usr/sbin/haproxy -W -db -f /run/compose/haproxy.cfg
     ports: ["${ALMANAC_LISTEN_1:-127.0.0.1:8086}:8086", "${ALMANAC_LISTEN_2:-127.0.0.1:8186}:8086"]
     volumes: [*own]
     depends_on:

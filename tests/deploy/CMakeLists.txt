@@ -34,6 +34,8 @@ almanac_package_test(chart_by_hand_test routine_test.py TIER release TIMEOUT 150
                      ARGS Routine.test_with_rendered_manifests)
 almanac_package_test(compose_test compose_test.py TIER release TIMEOUT 1500 LABELS real-nodes)
 
+almanac_test_row(balancer_test TIER release TIMEOUT 900 MAY_SKIP LABELS client
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/balancer_test.py)
 almanac_test_row(repair_script_test TIER quick TIMEOUT 120 LABELS unit
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/repair_test.py)
 almanac_test_row(index_script_test TIER quick TIMEOUT 60 LABELS unit

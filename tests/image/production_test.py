@@ -37,7 +37,7 @@ cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
 echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts
 """
 #: For tests that use these programs themselves, on any host.
-SETUP = f"{REQUIRED}{nspawn.INSTALL} openssl curl haproxy\n"
+SETUP = f"{REQUIRED}{nspawn.INSTALL} openssl curl haproxy python3\n"
 
 #: What Telegraf's package would create.
 TELEGRAF_SETUP = """

@@ -79,6 +79,7 @@ class Installed(unittest.TestCase):
                      "share/almanac/examples/influxdb.conf", "share/almanac/examples/influxdb.service",
                      "share/almanac/examples/firewall/close-port", "lib/systemd/system/almanac-saved-rules.service",
                      "share/almanac/examples/haproxy.cfg", "share/almanac/examples/influxd-repair",
+                     "share/almanac/examples/haproxy-drop-in.conf", "share/almanac/examples/almanac-haproxy",
                      "libexec/almanac/influxd-repair", "lib/systemd/system/influxd-repair.service",
                      "share/almanac/monitoring/alerts.yml", "share/almanac/monitoring/dashboard.json"):
             self.assertTrue(os.path.getsize(self.path(path)) > 0, path)

@@ -1,23 +1,22 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Adds the cluster to a host's HAProxy, which can have other sites and options, and checks its backends."""
-import contextlib
 import csv
 import itertools
 import re
 import shlex
-import socket
 import tempfile
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
 from . import configs
+from . import haproxy_helper as helper
 from .common import (BALANCER_CONFIG, PENDING, Failure, Json, attempt, erase, fail_on, install_packages,
                      installed_version, journal, read, run, wait_until, write)
 from .survey import UNITS, is_running, unit_property
 
-SOCKET = "/run/haproxy-influxdb.sock"
+HELPER = "/usr/local/libexec/almanac-haproxy"
 AUTHORITY, CERTIFICATE = "/etc/haproxy/authority.pem", "/etc/haproxy/host.pem"
 #: While this variable of HAProxy is set, each response closes its connection. A reload clears it.
 CLOSING = "proc.almanac_closing"
@@ -25,25 +24,30 @@ _UNIT = UNITS["balancer"]
 _DEFAULTS = "/etc/default/haproxy"
 _DROP_IN = "/etc/systemd/system/haproxy.service.d/almanac.conf"
 _TIMEOUT_SECONDS = 30
-_SECTIONS = ("data", "data-fit", "data-reachable", "meta")
-_DROP_IN_START = """\
+_BUFFER_SIZE = re.compile(r"(?m)^[ \t]*tune\.bufsize\s+(\d+)(k?)")
+_DROP_IN_START = f"""\
 [Unit]
 # HAProxy takes every node for fit until its first check, so a node on this host starts after that check.
 Before=influxdb.service
 
 [Service]
+EnvironmentFile=-{helper.FOLDER}/environment
+ExecStartPre={HELPER} prepare
+ExecStartPost={HELPER} watch
 ExecStartPost=/bin/sleep 2
 # Finishes the open requests at a stop.
 KillSignal=SIGUSR1
+"""
+_RELOAD = f"""\
+ExecReload=
+ExecReload=/usr/sbin/haproxy -Ws -f $CONFIG -c -q $EXTRAOPTS{{}}
+ExecReload={HELPER} reload $MAINPID
 """
 #: Our file comes last, so that its section `defaults` applies to no other site.
 _LOAD_BY_COMMAND = f"""\
 ExecStart=
 ExecStart=/usr/sbin/haproxy -Ws -f $CONFIG -p $PIDFILE $EXTRAOPTS -f {BALANCER_CONFIG}
-ExecReload=
-ExecReload=/usr/sbin/haproxy -Ws -f $CONFIG -c -q $EXTRAOPTS -f {BALANCER_CONFIG}
-ExecReload=/bin/sh -c 'kill -USR2 $MAINPID'
-"""
+{_RELOAD.format(f" -f {BALANCER_CONFIG}")}"""
 _LOAD_BY_VARIABLE = f'Environment="EXTRAOPTS=-S /run/haproxy-master.sock -f {BALANCER_CONFIG}"\n'
 
 
@@ -74,9 +78,10 @@ def named_files(unit: str, defaults: str) -> list[str]:
 
 def drop_in(unit: str, defaults: str) -> str:
     """Loads our file exactly once, and keeps a command that the operator has set."""
+    reload = "" if re.search(r"(?m)^\s*ExecReload=", unit) else _RELOAD.format("")
     if BALANCER_CONFIG in named_files(unit, defaults):
-        return _DROP_IN_START
-    return _DROP_IN_START + (_LOAD_BY_VARIABLE if re.search(r"(?m)^\s*ExecStart=", unit) else _LOAD_BY_COMMAND)
+        return _DROP_IN_START + reload
+    return _DROP_IN_START + (_LOAD_BY_VARIABLE + reload if re.search(r"(?m)^\s*ExecStart=", unit) else _LOAD_BY_COMMAND)
 
 
 def _other_files() -> list[str]:
@@ -87,37 +92,30 @@ def _check_command(files: list[str]) -> list[str]:
     return ["haproxy", "-c", *(word for file in files for word in ("-f", file))]
 
 
-def _ask(command: str) -> str:
-    """Empty unless HAProxy runs with our file."""
-    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as link:
-        link.settimeout(5)
-        link.connect(SOCKET)
-        link.sendall(f"{command}\n".encode())
-        with link.makefile() as response:
-            return response.read()
-    return ""
-
-
-def _worker() -> list[str]:
-    return re.findall(r"(?m)^Pid: \d+", _ask("show info"))
+def _with_largest_buffer(text: str) -> str:
+    """The size applies to all sites, and our file has the last word."""
+    size = max(int(number) * (1024 if unit else 1)
+               for each in (text, *map(read, _other_files())) for number, unit in _BUFFER_SIZE.findall(each))
+    return configs.stamped(_BUFFER_SIZE.sub(f"  tune.bufsize {size}", text.partition("\n")[2]))
 
 
 def _backends() -> list[Json]:
-    return [{**row, "name": f"{row['# pxname']}/{row['svname']}", "host": row["svname"].partition(":")[0]}
-            for row in csv.DictReader(_ask("show stat -1 4 -1").splitlines()) if row["# pxname"] in _SECTIONS]
+    return [{**row, "name": f"{row['# pxname']}/{row['svname']}"}
+            for row in csv.DictReader(helper.ask("show stat -1 4 -1").splitlines())]
 
 
 def _load() -> None:
     """systemctl can report success for a reload that has failed, so this waits for the new process."""
-    former = _worker()
+    former = helper.worker()
     attempt("systemctl", "reset-failed", _UNIT)
-    is_accepted = attempt("systemctl", "reload" if BALANCER_CONFIG in _loaded_files() else "restart",
-                          _UNIT).returncode == 0
-    if is_accepted and BALANCER_CONFIG not in _loaded_files():
-        raise Failure(f"your own ExecStart of {_UNIT} does not load the cluster's file; add -f {BALANCER_CONFIG} to "
-                      f"EXTRAOPTS in {_DEFAULTS}, and $EXTRAOPTS to that command")
-    if not is_accepted or not wait_until(lambda: _worker() not in ([], former), _TIMEOUT_SECONDS):
-        raise Failure(f"HAProxy has not loaded {BALANCER_CONFIG}:", *journal(_UNIT))
+    with helper.keeping_states():  # The operator's own ExecReload does not.
+        is_accepted = attempt("systemctl", "reload" if BALANCER_CONFIG in _loaded_files() else "restart",
+                              _UNIT).returncode == 0
+        if is_accepted and BALANCER_CONFIG not in _loaded_files():
+            raise Failure(f"your own ExecStart of {_UNIT} does not load the cluster's file; add -f {BALANCER_CONFIG} "
+                          f"to EXTRAOPTS in {_DEFAULTS}, and $EXTRAOPTS to that command")
+        if not is_accepted or not wait_until(lambda: helper.worker() not in ([], former), _TIMEOUT_SECONDS):
+            raise Failure(f"HAProxy has not loaded {BALANCER_CONFIG}:", *journal(_UNIT))
 
 
 def configure(files: dict[str, str]) -> bool:
@@ -125,8 +123,9 @@ def configure(files: dict[str, str]) -> bool:
     if not installed_version("haproxy"):
         install_packages("haproxy")
     pending, unit, defaults = PENDING / "balancer", _operators_unit(), read(_DEFAULTS)
+    files = files | {BALANCER_CONFIG: _with_largest_buffer(files[BALANCER_CONFIG])}
     if (all(read(path) == text for path, text in {**files, _DROP_IN: drop_in(unit, defaults)}.items())
-            and not pending.exists() and _worker() and unit_property(_UNIT, "UnitFileState") == "enabled"):
+            and not pending.exists() and helper.worker() and unit_property(_UNIT, "UnitFileState") == "enabled"):
         return False
     write(pending, "")
     for path in (AUTHORITY, CERTIFICATE):
@@ -138,6 +137,7 @@ def configure(files: dict[str, str]) -> bool:
     if configs.is_edited(read(BALANCER_CONFIG)):
         write(BALANCER_CONFIG + ".before-ansible", read(BALANCER_CONFIG))
     write(BALANCER_CONFIG, files[BALANCER_CONFIG], 0o640)
+    write(HELPER, files[HELPER], 0o755)
     write(_DROP_IN, drop_in(unit, defaults), 0o644)
     run("systemctl", "daemon-reload")
     run("systemctl", "enable", _UNIT)
@@ -149,28 +149,19 @@ def configure(files: dict[str, str]) -> bool:
 def close_connections() -> None:
     """Lets each connection end between two requests. The port stays open, so that keepalived keeps the address."""
     # A busy client could send a request just as HAProxy closes its connection, so first each response asks it to leave.
-    _ask(f"set var {CLOSING} int(1)")
+    reply = helper.ask(f"experimental-mode on; set var {CLOSING} int(1); get var {CLOSING}")
+    if "value=<1>" not in reply:
+        raise Failure(f"HAProxy has not set {CLOSING}, so a hand-over would cut requests; check {_UNIT}:",
+                      reply.strip() or f"no reply at {helper.SOCKET}")
     time.sleep(1)
     _load()
 
 
-def _moved_backends() -> Iterator[tuple[Json, str]]:
-    for backend in _backends():
-        with contextlib.suppress(socket.gaierror):  # A member that the inventory lacks may have lost its name.
-            addresses = [str(found[4][0]) for found in socket.getaddrinfo(backend["host"], None)]
-            if backend["addr"].rpartition(":")[0].strip("[]") not in addresses:
-                yield backend, addresses[0]
-
-
 def follow_addresses() -> dict[str, str]:
-    """Returns the hosts that have moved. It avoids a reload, after which unfit nodes get clients until their check."""
-    moved = list(_moved_backends())
-    if all(backend["addr"] for backend, _ in moved):
-        for backend, address in moved:
-            _ask(f"set server {backend['name']} addr {address}")
-    else:  # Only a reload enables a backend whose name did not resolve at the start.
-        _load()
-    return {backend["host"]: address for backend, address in moved}
+    """Returns the hosts that have moved."""
+    if not all(backend["addr"] for backend in _backends() if backend["# pxname"] in helper.SECTIONS):
+        _load()  # With the configuration of an earlier release, only a reload resolves a name that has failed.
+    return helper.follow_addresses()
 
 
 def check_backends(names: list[str]) -> None:
@@ -201,9 +192,10 @@ def retire(directory: str) -> Iterator[str]:
     write(BALANCER_CONFIG, "", 0o640)
     Path(_DROP_IN).unlink(missing_ok=True)
     run("systemctl", "daemon-reload")
+    Path(HELPER).unlink(missing_ok=True)
     if is_running(_UNIT):
         run("systemctl", "reload", _UNIT)
-        if not wait_until(lambda: not _worker(), _TIMEOUT_SECONDS):
+        if not wait_until(lambda: not helper.worker(), _TIMEOUT_SECONDS):
             raise Failure("HAProxy still serves the cluster after a reload:", *journal(_UNIT))
     for path in (AUTHORITY, CERTIFICATE):
         text = read(path)

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from ..module_utils import balancer as haproxy
-from ..module_utils import configs, disks, floating
+from ..module_utils import configs, disks, floating, haproxy_helper
 from ..module_utils.common import (AUTHORITY, BALANCER_CONFIG, CONFIGS, DATA_UNIT, REPAIR_SCRIPT, Failure, Json,
                                    attempt, read, write)
 from ..module_utils.services import digest
@@ -20,18 +20,13 @@ EXAMPLES = Path("/usr/share/almanac/examples")
 
 _GATEWAY_DROP_IN = f"[Service]\nEnvironment=SSL_CERT_FILE={AUTHORITY}\n"
 _REFUSAL_DROP_IN = "[Unit]\nWants=influxd-gateway-refusal.socket\n"
-_BALANCER_SOCKET = f"""
-# Through this socket, the playbooks check the servers above and update their addresses.
-global
-  stats socket {haproxy.SOCKET} mode 600 level admin
-"""
 _METRICS_PATH = "/balancer-metrics"
 _CLOSING_RULE = f"""\
   # For the hand-over of the floating address.
   http-after-response set-header Connection close if {{ var({haproxy.CLOSING}) -m found }}
 """
 _MONITOR = f"""
-# For keepalived, which prefers a host that has a data node.
+# For keepalived, which prefers a host that has a data node. An alert fires if its requests stop.
 frontend data-monitor
   bind 127.0.0.1:{floating.MONITOR_PORT}
   monitor-uri /
@@ -98,9 +93,12 @@ def balancer(site: Site, host: str, members: dict[str, list[str]]) -> dict[str, 
         return "".join(match[1].replace(match[2] + "1", host_of(each)) for each in sorted(members[match[2]]))
     text = re.sub(r"(  server (data|meta)1\b.*\n)(  server .*\n)*", servers, example(site, "haproxy.cfg"))
     rules = _metrics_rules(site) + (_CLOSING_RULE if site.floating_address else "")
-    text = re.sub(r"bind :8086 (.*\n)", lambda match: f"bind :{site.client_port} {match[1]}{rules}", text)
-    text += (_MONITOR if site.floating_address else "") + _BALANCER_SOCKET
+    text = re.sub(r"(bind \S*):8086", rf"\1:{site.client_port}", text)
+    text = text.replace("  option forwardfor\n", f"  option forwardfor\n{rules}")
+    # A process that is only reloaded gets no new variables from its unit.
+    text = text.replace("defined(ALMANAC_SOCKET)", "1") + (_MONITOR if site.floating_address else "")
     return {BALANCER_CONFIG: configs.stamped(text), haproxy.AUTHORITY: read(site.directory / "authority.pem"),
+            haproxy.HELPER: read(haproxy_helper.__file__),
             haproxy.CERTIFICATE: "\n".join(read(site.directory / host / name) for name in ("host.crt", "host.key"))}
 
 
@@ -120,6 +118,14 @@ def scrape_file(site: Site, servers: list[str]) -> str:
     scheme: https
     tls_config: {{ca_file: authority.pem}}
     basic_auth: {{username: prometheus, password_file: {site.secret_file("prometheus").name}}}"""
+    floating_job = f"""\
+  - job_name: floating-almanac
+{access}
+    metrics_path: {_METRICS_PATH}
+    params: {{scope: [global]}}
+    static_configs:
+      - targets: ["{site.floating_address}:{site.client_port}"]
+"""
     return f"""\
 # For Prometheus. Its user must be able to read alerts.yml, authority.pem and prometheus.secret next to this file.
 # See production.md#set-up-prometheus in the manual.
@@ -138,7 +144,7 @@ scrape_configs:
     metrics_path: {_METRICS_PATH}
     static_configs:
       - targets: {configs.literal(balancers)}
-"""
+{floating_job if site.floating_address else ""}"""
 
 
 def try_settings(site: Site, host: str, service: str) -> Iterator[str]:
