@@ -16,7 +16,7 @@ from refusal_kit import ADDRESSES, NAMES, Authority, others  # type: ignore[impo
 import process_cluster as pc  # noqa: E402  # isort: skip
 
 ADDRESS, PORT = "10.99.0.100", 9086
-PACKAGES = "python3 haproxy keepalived nftables"
+PACKAGES = "python3 haproxy keepalived nftables conntrack"
 _CONFIGURE = """cd /opt; python3 -c '
 import json, os
 from plugins.module_utils import balancer, floating

@@ -25,6 +25,7 @@ almanac_package_test(ansible_used_hosts_test ansible_used_hosts_test.py TIER rel
 almanac_package_test(first_week_test first_week_test.py TIER release TIMEOUT 2400 LABELS real-nodes)
 almanac_package_test(host_outage_test outage_test.py TIER release TIMEOUT 2400 LABELS real-nodes)
 almanac_package_test(one_address_test one_address_test.py TIER release TIMEOUT 3600 LABELS real-nodes)
+almanac_package_test(floating_test floating_test.py TIER release TIMEOUT 1500 LABELS client)
 almanac_package_test(client_only_test client_only_test.py TIER release TIMEOUT 2400 LABELS client)
 
 almanac_test_row(collection_test TIER quick TIMEOUT 60 LABELS client

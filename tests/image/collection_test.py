@@ -117,9 +117,10 @@ class Files(Case):
 
     def test_the_load_balancer_lists_the_members(self):
         text = rendering.balancer(self.site(balancer="d"), "d", {"meta": ["data1:8091"], "data": ["y:8088", "x:8088"]})
-        self.assertEqual(re.findall(r"(?m)^  (?:server .*|bind :\d+)", text[BALANCER_CONFIG]), [
-            "  bind :9086", *3 * ["  server x:8088 x:8086 verifyhost x", "  server y:8088 y:8086 verifyhost y"],
-            "  server data1 data1:8091 verifyhost data1"])
+        nodes = ["  server x:8088 x:8086 verifyhost x", "  server y:8088 y:8086 verifyhost y"]
+        self.assertEqual(re.findall(r"(?m)^  (?:server .*|bind \S+(?= ))", text[BALANCER_CONFIG]), [
+            "  bind :9086", "  bind [::]:9086", *(f"{line} track data/{line.split()[1]}" for line in nodes), *3 * nodes,
+            *2 * ["  server data1 data1:8091 verifyhost data1"]])
 
     def test_edits_are_noticed(self):
         text = configs.stamped("a = 1\n")
@@ -199,8 +200,15 @@ class Exposure(Case):
         self.assertEqual([problems([]), problems(["mac1"], holds=True, is_configured=True)], ["", ""])
         self.assertIn("but a already uses", problems(["mac1"], holds=True))
         self.assertIn("mac9 already uses", problems(["mac1", "mac9"], holds=True, is_configured=True))
-        self.assertEqual([len(list(checks.holder_problems(self.ADDRESS, each))) for each in ([], ["a"], ["a", "b"])],
-                         [1, 0, 1])
+
+    def test_one_host_must_hold_the_address_and_the_others_must_hear_it(self):
+        def problems(*states):
+            return " ".join(checks.holder_problems(self.ADDRESS, {
+                host: {"holds": each == "holds", "is_deaf": each == "deaf"} for host, each in zip("ab", states)}))
+        self.assertEqual(problems("holds", "hears"), "")
+        self.assertRegex(problems("deaf", "deaf"), "^no load balancer holds")
+        self.assertRegex(problems("holds", "holds"), "^a and b hold")
+        self.assertRegex(problems("holds", "deaf"), "^b does not receive the adverts of a")
 
     def test_the_router_id_avoids_those_of_any_load_balancer(self):
         given = self.site(balancer="a b", almanac_floating_address=self.ADDRESS)
@@ -312,6 +320,7 @@ class Balancer(Case):
             with self.subTest(unit + defaults):
                 self.assertEqual(re.findall(f"(ExecStart|Environment)=.*{ours}", balancer.drop_in(unit, defaults)),
                                  loader)
+        self.assertNotIn("ExecReload", balancer.drop_in("ExecStart=/opt/haproxy\nExecReload=/opt/reload", ""))
         self.assertEqual(balancer.named_files("", f"CONFIG={self.folder}"), [f"{self.folder}/haproxy.cfg"])
 
 

@@ -26,7 +26,7 @@ NAMES, THREE, BALANCERS = ("admin", "db1", "db2", "db3"), "db1 db2 db3", ("db1",
 ADDRESS, PORT = "10.99.0.100", 9086
 PROMISED_SECONDS = 3
 SETUP = f"""{kit.MINIMAL_SETUP}
-{kit.nspawn.INSTALL} --download-only keepalived {kit.PROMETHEUS_PACKAGES}
+{kit.nspawn.INSTALL} --download-only keepalived conntrack {kit.PROMETHEUS_PACKAGES}
 """
 #: Other users of keepalived, with their router ids and addresses. The load balancer db2 has the id that the playbook
 #: would choose first, and db3 has the one that it then chooses.

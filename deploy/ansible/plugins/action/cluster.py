@@ -69,9 +69,9 @@ class ActionModule(Step):
             self.warn(status.stdout)
         for warning in checks.capacity_warnings(self.registered("surveyed"), cluster.ask("show", "-v")["data"]):
             self.warn(warning)
-        holders = [host for host in site.groups["balancer"] if site.variables[host]["floated"]["holds"]]
+        floated = {host: site.variables[host]["floated"] for host in site.groups["balancer"]}
         if site.floating_address:
-            fail_on(checks.holder_problems(site.floating_address, holders))
+            fail_on(checks.holder_problems(site.floating_address, floated))
         for url in dict.fromkeys([*site.host_urls(), *site.client_urls()]):
             now = time.time_ns()
             cluster.post(url, "/write", f"almanac_check value=1i {now}", db=site.options["database"], consistency="one")
@@ -82,7 +82,7 @@ class ActionModule(Step):
         return {"summary": [
             status.stdout.splitlines()[0],
             f"Clients: {', '.join(site.client_urls())}, with the CA {site.directory}/authority.pem",
-            *(f"The floating address is now on {host}" for host in holders),
+            *(f"The floating address is now on {host}" for host, found in floated.items() if found.get("holds")),
             *([f"Grafana: https://{name}:{site.client_port}"] if name else []),
             f"Users: admin, telegraf (writes) and reader (reads), with passwords in {site.secret_file('USER')}",
             f"Console: https://localhost:8084/ui/, after ssh -L 8084:127.0.0.1:8084 {site.groups['meta'][0]}",

@@ -88,7 +88,7 @@ class ActionModule(Step):
 
     def check_floating(self) -> Json:
         chosen = self.site.floating_address
-        return self.call("check_floating", address=chosen) if chosen else {"holds": False}
+        return self.call("check_floating", address=chosen) if chosen else {}
 
     def hand_over(self) -> None:
         """The only load balancer keeps the address."""

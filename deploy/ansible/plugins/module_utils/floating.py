@@ -27,7 +27,7 @@ _HOLD_TABLE = "inet almanac_hand_over"
 _ELECTION_SECONDS = 3
 #: Clients repeat a held-back SYN after 7 s, and next after 15 s, which is Telegraf's timeout in the example.
 _FINISH_SECONDS = 5
-_ARP = 0x0806
+_ARP, _VRRP = 0x0806, 112
 _UNIT_TEXT = f"""\
 # Written by almanac.cluster.site for almanac_floating_address.
 [Unit]
@@ -39,6 +39,8 @@ StartLimitIntervalSec=0
 [Service]
 Type=notify
 RuntimeDirectory=almanac-keepalived
+# keepalived never recovers if the host lacks its own address at the start, as with DHCP. After a timeout, this repeats.
+ExecStartPre=/bin/sh -c 'until ip -oneline address show to {{source}} | grep -q .; do sleep 1; done'
 ExecStart=/usr/sbin/keepalived --dont-fork --vrrp --use-file {_CONFIG} \\
   --pid /run/almanac-keepalived/main.pid --vrrp_pid /run/almanac-keepalived/vrrp.pid
 ExecReload=/bin/sh -c 'kill -HUP $MAINPID'
@@ -118,6 +120,10 @@ def _configured_address() -> str:
     return "".join(re.findall(r"(?m)^ +(\S+)/32$", read(_CONFIG)))
 
 
+def _source_in(text: str) -> str:
+    return re.findall(r"unicast_src_ip (\S+)", text)[0]
+
+
 def _claimants(interface: str, address: str) -> list[str]:
     """The hardware addresses of the other hosts that answer an ARP probe (RFC 5227)."""
     found, wanted = set(), socket.inet_aton(address)
@@ -161,9 +167,10 @@ def configure(text: str) -> bool:
     """Returns whether anything has changed. It starts no keepalived: the running ones must first know a new peer."""
     if not text:
         return remove()
-    if missing := [name for name in ("keepalived", "nftables") if not installed_version(name)]:
+    if missing := [name for name in ("keepalived", "nftables", "conntrack") if not installed_version(name)]:
         install_packages(*missing)
-    files, pending = {_CHECK: _CHECK_TEXT, _UNIT_FILE: _UNIT_TEXT, _CONFIG: text}, PENDING / "floating"
+    files = {_CHECK: _CHECK_TEXT, _UNIT_FILE: _UNIT_TEXT.format(source=_source_in(text)), _CONFIG: text}
+    pending = PENDING / "floating"
     if all(read(path) == content for path, content in files.items()) and not pending.exists():
         return False
     write(pending, "")
@@ -185,11 +192,35 @@ def start() -> bool:
     return True
 
 
-def holds_after_election(address: str) -> bool:
-    """A host that misses the holder's adverts takes the address too, but only after a while."""
+def _receives_adverts() -> bool:
+    """As after a reboot: a stateful firewall also passes adverts that look like replies to this host's earlier ones."""
+    source, peers = _source_in(read(_CONFIG)), re.findall(r"(?m)^ +([\d.]+)$", read(_CONFIG))
+    for peer in peers:
+        for sender, receiver in ((source, peer), (peer, source)):  # It exits with 1 if there is no such entry.
+            attempt("conntrack", "--delete", "--proto", str(_VRRP), "--orig-src", sender, "--orig-dst", receiver)
+    with socket.socket(socket.AF_INET, socket.SOCK_RAW, _VRRP) as link:
+        link.bind((source, 0))
+        deadline = time.monotonic() + _ELECTION_SECONDS
+        while (left := deadline - time.monotonic()) > 0 and select.select([link], [], [], left)[0]:
+            if link.recvfrom(64)[1][0] in peers:
+                return True
+        for peer in peers:  # Restores the firewall's entries, so that this check does not move the address.
+            with contextlib.suppress(OSError):
+                link.sendto(b"", (peer, 0))
+    return False
+
+
+def examine(address: str) -> Json:
+    """Whether this host holds the address, or is a standby that would not hear the holder after a reboot."""
     wait_until(lambda: holds(address) or _claimants(survey(address)["interface"], address), 30)
-    time.sleep(_ELECTION_SECONDS)
-    return holds(address)
+    time.sleep(_ELECTION_SECONDS)  # A host that misses the holder's adverts takes the address too, after a while.
+    if holds(address):
+        return {"holds": True, "is_deaf": False}
+    run("systemctl", "stop", UNIT)
+    try:
+        return {"holds": False, "is_deaf": not _receives_adverts()}
+    finally:
+        start()
 
 
 def _connections(address: str, port: int) -> int:

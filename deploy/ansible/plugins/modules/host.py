@@ -61,7 +61,7 @@ def perform(step: str, service: str, request: Json) -> Json:
     if step == "start_floating":
         return {"is_changed": floating.start()}
     if step == "check_floating":
-        return {"holds": floating.holds_after_election(request["address"])}
+        return floating.examine(request["address"])
     if step == "hand_over":
         return floating.hand_over(request["port"], balancer.close_connections)
     if step == "retire":

@@ -83,12 +83,18 @@ def floating_problems(address: str, surveys: dict[str, Json]) -> Iterator[str]:
         yield f"almanac_floating_address is {address}, but {users[0]} already uses it; choose a free address"
 
 
-def holder_problems(address: str, holders: list[str]) -> Iterator[str]:
+def holder_problems(address: str, examined: dict[str, Json]) -> Iterator[str]:
+    """`examined` has the results of floating.examine on the load balancers."""
+    holders = [host for host, found in examined.items() if found["holds"]]
     if not holders:
         yield f"no load balancer holds the floating address {address}; see journalctl -u almanac-keepalived on each"
     elif len(holders) > 1:
         yield (f"{' and '.join(holders)} hold the floating address {address} at the same time; let the firewalls pass "
                "VRRP, which is IP protocol 112, between them")
+    else:
+        yield from (f"{host} does not receive the adverts of {holders[0]} by itself, so it would take the floating "
+                    f"address {address} after a reboot; let its firewall accept VRRP, which is IP protocol 112, also "
+                    "as a new connection" for host, found in examined.items() if found["is_deaf"])
 
 
 def exposure_warnings(site: Site) -> Iterator[str]:
