@@ -100,6 +100,52 @@ groups:
             that the playbook last saw in prometheus.secret.
           command: systemctl status haproxy
 
+      - alert: AlmanacLoadBalancerWithoutNodes
+        expr: max by (job, instance) (haproxy_backend_active_servers{job=~"haproxy-almanac.*",proxy="data"}) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Load balancer {{ $labels.instance }} has no data node"
+          description: >-
+            Its clients get the status 503. If the command lists running nodes, check the names, the firewalls and the
+            CA on the load balancer's host.
+          command: influxd-ctl status
+
+      # With a floating address, each running keepalived calls this frontend of its HAProxy once a second.
+      - alert: AlmanacKeepalivedStopped
+        expr: >-
+          max by (job, instance)
+          (changes(haproxy_frontend_connections_total{job=~"haproxy-almanac.*",proxy="data-monitor"}[1m])) == 0
+          and on (job, instance) up == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "keepalived does not run on load balancer {{ $labels.instance }}"
+          description: That host cannot take the floating address. Run the command there.
+          command: systemctl status almanac-keepalived
+
+      # This job of the playbook scrapes whichever load balancer holds the floating address.
+      - alert: AlmanacFloatingAddressDown
+        expr: up{job=~"floating-almanac.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No load balancer serves the floating address {{ $labels.instance }}"
+          description: Clients that use this address cannot write or read. Run the command on each load balancer.
+          command: systemctl status haproxy almanac-keepalived
+
+      # Without targets, no other rule can fire. A job that has gone is named for a day.
+      - alert: AlmanacTargetsMissing
+        expr: >-
+          group by (job) (last_over_time(instance:almanac_up[1d])) unless on (job) up
+          or on () absent(instance:almanac_up)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus has no meta server to scrape{{ with $labels.job }} in {{ . }}{{ end }}"
+          description: No other alert watches that cluster. Check the job's targets and its service discovery.
+          command: promtool check config /etc/prometheus/prometheus.yml
+
       # Silent while failed scrapes account for all unreachable members: AlmanacServerDown reports those.
       - alert: AlmanacMemberUnreachable
         expr: >-

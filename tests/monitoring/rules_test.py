@@ -18,7 +18,9 @@ import shipped
 #: Samples are 30 s apart. A fault begins after 5 minutes, and the series end after 30.
 STEP, BEFORE, AFTER = "30s", 10, 50
 A, B, C = SERVERS = ("a:8091", "b:8091", "c:8091")
-BALANCER = "lb:8086"
+BALANCER, FLOATING = "lb:8086", "192.0.2.10:8086"
+NODES_IN = ("haproxy_backend_active_servers", BALANCER, 'proxy="data"')
+KEEPALIVED_CALLS = ("haproxy_frontend_connections_total", BALANCER, 'proxy="data-monitor"')
 NODE = 'id="4",address="d:8088"'
 LEADER = 'role="leader"'
 INCOMPLETE = 'result="incomplete"'
@@ -141,6 +143,8 @@ NO_BACKUP = Alert("AlmanacBackupMissing", {}, "almanac has had no complete backu
 LEADERLESS = fault("almanac_raft_has_leader", 0) | fault("almanac_raft_role", 0, [A], LEADER)
 C_LAGS = fault("almanac_raft_peer_lag_entries", 101, [A], peer(C))
 C_IS_SILENT = C_LAGS | fault("almanac_raft_peer_active", 0, [A], peer(C))
+BALANCER_DOWN = {("up", BALANCER, ""): turns(1, 0), NODES_IN: turns(2, None),
+                 KEEPALIVED_CALLS: f"0+30x{BEFORE - 1} stale"}
 NODE_FAILS = fault("almanac_data_node_up", 0, labels=NODE)
 NODE_GROWS = {(NODE_BYTES, server, NODE): f"{10**9}+0x{BEFORE - 1} {2 * 10**9}+{10**7}x{AFTER}" for server in SERVERS}
 B_TAKES_OVER = {("almanac_raft_role", server, LEADER): f"{int(server == A)}+0x{BEFORE + 1} {int(server == B)}+0x{AFTER}"
@@ -160,9 +164,21 @@ FIRING = {
     "never scraped": Case({key: always(0) if key[0] == "up" else "_" for key in HEALTHY}, None,
                           [NO_LEADER, *map(server_down, SERVERS)]),
     "follower down": Case(down(C) | C_IS_SILENT, 1, [server_down(C)]),
-    "load balancer down": Case({("up", BALANCER, ""): turns(1, 0)}, 1, [Alert(
+    "load balancer down": Case(BALANCER_DOWN, 1, [Alert(
         "AlmanacLoadBalancerDown", {"job": "haproxy-almanac", "instance": BALANCER},
         f"Load balancer {BALANCER} cannot be scraped", "systemctl status haproxy")]),
+    "load balancer without nodes": Case({NODES_IN: turns(2, 0)}, 1, [Alert(
+        "AlmanacLoadBalancerWithoutNodes", {"job": "haproxy-almanac", "instance": BALANCER},
+        f"Load balancer {BALANCER} has no data node", "influxd-ctl status")]),
+    "stopped keepalived": Case({KEEPALIVED_CALLS: f"0+30x{BEFORE - 1} 300+0x{AFTER}"}, 2, [Alert(
+        "AlmanacKeepalivedStopped", {"job": "haproxy-almanac", "instance": BALANCER},
+        f"keepalived does not run on load balancer {BALANCER}", "systemctl status almanac-keepalived")]),
+    "floating address down": Case({("up", FLOATING, ""): turns(1, 0)}, 0, [Alert(
+        "AlmanacFloatingAddressDown", {"job": "floating-almanac", "instance": FLOATING},
+        f"No load balancer serves the floating address {FLOATING}", "systemctl status haproxy almanac-keepalived")]),
+    "all servers gone from service discovery": Case(down(*SERVERS) | fault("up", None), 4, [Alert(
+        "AlmanacTargetsMissing", {}, "Prometheus has no meta server to scrape in almanac",
+        "promtool check config /etc/prometheus/prometheus.yml")]),
     "only the scrape of the leader fails": Case(down(A), 1, [server_down(A)]),
     "isolated follower with outdated reports": Case(
         C_IS_SILENT | fault("almanac_raft_has_leader", 0, [C]) | fault("almanac_data_node_up", 0, [C], NODE)
@@ -236,6 +252,7 @@ FIRING = {
 SILENT = {
     "healthy": {},
     "no TLS": {("almanac_certificate_expiry_time_seconds", server, ""): "_" for server in SERVERS},
+    "no floating address": {KEEPALIVED_CALLS: "_", ("up", FLOATING, ""): "_"},
     "one election": blip("almanac_raft_has_leader", 1),
     "rolling restart": elections(3)
     | {("up", server, ""): f"1+0x{BEFORE + 3 * n} 0 0 1+0x{AFTER}" for n, server in enumerate(SERVERS)},
@@ -267,8 +284,9 @@ def series(changes, job="almanac"):
     values = {key: always(value) for key, value in HEALTHY.items()}
     for server in SERVERS:
         values |= syncs(server, 100, 0)
-    values["up", BALANCER, ""] = always(1)
-    jobs = dict.fromkeys(SERVERS, job) | {BALANCER: f"haproxy-{job}"}
+    values |= {("up", BALANCER, ""): always(1), ("up", FLOATING, ""): always(1), NODES_IN: always(2),
+               KEEPALIVED_CALLS: f"0+30x{BEFORE + AFTER}"}
+    jobs = dict.fromkeys(SERVERS, job) | {BALANCER: f"haproxy-{job}", FLOATING: f"floating-{job}"}
     return [{"series": f'{metric}{{job="{jobs[server]}",instance="{server}",{labels}}}', "values": text}
             for (metric, server, labels), text in (values | changes).items()]
 
@@ -316,6 +334,11 @@ class Rules(unittest.TestCase):
             "expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "30m",
             "exp_samples": [{"labels": '{alertname="AlmanacNoLeader"}', "value": 1},
                             {"labels": '{alertname="AlmanacServerDown"}', "value": 3}]}]}])
+
+    def test_a_prometheus_that_never_had_a_server_says_so(self):
+        self.run_groups([{"interval": STEP, "input_series": [], "promql_expr_test": [{
+            "expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "6m",
+            "exp_samples": [{"labels": '{alertname="AlmanacTargetsMissing"}', "value": 1}]}]}])
 
     def test_every_rule_has_a_case_and_is_in_the_manual(self):
         names = {rule["alert"] for rule in shipped.alerts()}
