@@ -12,7 +12,6 @@ x-environment: &environment
   INFLUXDB_META_INTERNAL_SHARED_SECRET: ${ALMANAC_SECRET:?set it to the output of openssl rand -hex 32}
   # Set only while the secret is being changed; see docs/security.md.
   INFLUXDB_META_PREVIOUS_SHARED_SECRETS: ${ALMANAC_PREVIOUS_SECRETS:-}
-  INFLUXDB_SHARDS_AUTO_REFILL: "true"
   # No TLS: the servers publish no port and are reachable only on this project's network.
   INFLUXDB_META_ALLOW_INSECURE: "true"
   # Docker may inject HTTP_PROXY. Requests between nodes must not use it.

@@ -10,7 +10,6 @@ meta:
   env:
     # That chart configures no authentication.
     INFLUXDB_META_ALLOW_INSECURE: "true"
-    INFLUXDB_SHARDS_AUTO_REFILL: "true"
   # Lets the unprivileged user write to a persistent volume. That chart applies it only with a securityContext.
   podSecurityContext:
     runAsNonRoot: true

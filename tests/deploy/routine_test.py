@@ -26,7 +26,7 @@ class Routine(release.Case):
         client = self.client()
         self.until("the database is created", lambda: client.query("CREATE DATABASE db WITH REPLICATION 2"))
         nodes = ",".join(host("data", number) + ":8088" for number in homes)
-        self.ctl("placement", *(["together", "-on", nodes] if homes else ["spread"]), "-db", "db")
+        self.ctl("placement", *(["together", "-on", nodes] if homes else ["spread", "-force"]), "-db", "db")
         # No other points: a data node can count nothing if it asks a peer only for shards that lack the measurement.
         self.traffic = self.enterContext(Traffic(client))
         self.until("there are settled points", lambda: len(self.traffic.settled()) > 10)

@@ -192,7 +192,8 @@ class Life(kit.SiteTest):
 
     def refuse_an_outage(self):
         self.client("admin").query("CREATE DATABASE single WITH REPLICATION 1", "db1")
-        self.admin.shell("influxd-ctl placement -db single -on db2:8088 together")
+        self.admin.shell("influxd-ctl min-replicas 1 -db single\n"
+                         "influxd-ctl placement -db single -on db2:8088 together")
         self.client("admin").write(["m v=1i 1"], "db1", db="single")
         self.admin.shell("cd /root/cluster; mkdir -p host_vars\n"
                          "echo 'almanac_data_settings: {http: {max-row-limit: 9999}}' >host_vars/db2.yml")

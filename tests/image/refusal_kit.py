@@ -133,7 +133,7 @@ class ThreeHosts(unittest.TestCase):
             pc.wait_for(f"{name} answers", lambda n=name: who_answers(first, n + ":8088") == "gateway", 60, 0.5)
             first.shell(f"influxd-ctl add-data {name}:8088")
         pc.wait_for("the database exists", lambda: Client("db1").query("CREATE DATABASE db WITH REPLICATION 2"), 90, 1)
-        first.shell("influxd-ctl placement spread -db db")
+        first.shell("influxd-ctl placement spread -force -db db")
         pc.wait_for("all nodes take writes", lambda: Client("db1").write("first", consistency="all"), 60, 1)
         Client("db1").write("settled", consistency="all")
 

@@ -61,7 +61,6 @@ spec:
               valueFrom:
                 secretKeyRef: {name: meta, key: previous-shared-secrets, optional: true}
             - {name: INFLUXDB_META_NEW_USER_RIGHTS, value: none}
-            - {name: INFLUXDB_SHARDS_AUTO_REFILL, value: "true"}
             # For `kubectl exec meta-0 -- influxd-ctl -auth-type jwt ...`.
             - name: INFLUXD_CTL_SECRET
               valueFrom:

@@ -43,7 +43,6 @@ class ActionModule(Step):
         if (site.directory / "restoring").exists():
             for line in backups.restore(site, cluster):
                 self.report(line)
-        self.report("set the placement to together", cluster.ask("placement", "-if-new", "together")["stored"])
         url = f"https://{site.groups['data'][0]}:8086"
         if [database] not in cluster.query(url, "SHOW DATABASES"):
             cluster.query(url, f"CREATE DATABASE {configs.literal(database)} WITH DURATION 90d "

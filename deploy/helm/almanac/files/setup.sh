@@ -12,8 +12,6 @@
 #   join            adds that data node as NODE_ADDRESS, sets its labels, and then idles
 #   joined          succeeds while that data node is in the cluster, unless READY_URL responds with 409
 #   all ADDRESS...  for Compose: creates the first admin and the user `almanac`, adds the data nodes, and then idles
-#
-# `release` and `all` first choose the placement "together", if the cluster is new.
 set -euo pipefail
 shopt -s extglob
 
@@ -39,16 +37,6 @@ is_refused() {
   [[ $response == *' 409' ]] && echo "$response"
 }
 
-# A new cluster needs a few seconds to reach the feature level for this command.
-choose_placement() {
-  local attempts=30
-  retry influxd-ctl user list >/dev/null
-  until influxd-ctl placement together -if-new; do
-    ((--attempts > 0)) || { echo "The placement is unchanged; see: influxd-ctl placement"; return; }
-    sleep 2
-  done
-}
-
 create_admin() {
   local users
   # Each user gets a line. No operator knows the password of `almanac`, so that admin does not count.
@@ -59,7 +47,6 @@ create_admin() {
 }
 
 create_admins() {
-  choose_placement
   retry create_admin
   retry ensure_account
 }

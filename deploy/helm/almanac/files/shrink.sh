@@ -79,7 +79,7 @@ plan() {
     most=$(ctl show-shards -o json | { grep -o '"replica-n":[0-9]*' || true; } | cut -d: -f2 | sort -n | tail -1) ||
       give_up "the shards cannot be listed"
     [ "${most:-0}" -le "$DATA_REPLICAS" ] ||
-      give_up "a retention policy needs $most data nodes; lower its replication factor"
+      give_up "a retention policy needs $most data nodes; lower its replication factor or min-replicas"
   fi
   for node in "${meta[@]}"; do
     ctl remove-meta -dry-run "$node" || give_up "meta server $node cannot be removed"

@@ -4,7 +4,6 @@
   "INFLUXDB_META_DIR" "/var/lib/influxdb/meta"
   "INFLUXDB_META_AUTH_ENABLED" "true"
   "INFLUXDB_META_NEW_USER_RIGHTS" "none"
-  "INFLUXDB_SHARDS_AUTO_REFILL" "true"
   "INFLUXD_CTL_DATA_USER" "almanac"
   "INFLUXD_CTL_DATA_PWD_FILE" "/dev/shm/almanac-password"
   "INFLUXDB_META_ALLOW_INSECURE" (empty (include "almanac.tls" .)) }}
