@@ -28,6 +28,7 @@
 #include "server/tie_breaker/tie_breakers.h"
 #include "server/upgrade/upgrade_gate.h"
 #include "store/store.h"
+#include "supervisor/fitness/readiness_desk.h"
 #include "supervisor/orders/minimum_keeper.h"
 #include "supervisor/orders/self_healer.h"
 
@@ -129,6 +130,7 @@ struct MetaNode::Parts {
   server::ServerWatch servers;
   server::TieBreakers tie_breakers;
   server::ExpiryGuard expiries;
+  supervisor::fitness::ReadinessDesk readiness;
   server::Gossip gossip;
   server::RequestCounters requests;
   server::Api api;
@@ -216,7 +218,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
           .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases,
                    supervisor.census(), supervisor.verifier(),
                    std::bind_front(&supervisor::ReturnWatch::RenewMarker, &supervisor.disks()),
-                   supervisor.verdicts(), expiries},
+                   supervisor.verdicts(), expiries, readiness},
           .jobs = {job_starter, healer},
           .observed = {announcements, HealthFrom(), MetricsFrom(), requests},
           .workers = {env.pools.changes, env.pools.questions, data_nodes.pool(),

@@ -39,6 +39,9 @@
 namespace almanac::supervisor {
 class JobStarter;
 class SelfHealer;
+namespace fitness {
+class ReadinessDesk;
+}  // namespace fitness
 }  // namespace almanac::supervisor
 
 namespace almanac::server {
@@ -91,6 +94,7 @@ struct DataServices {
   std::function<Status(NodeId)> renew_marker;  ///< ReturnWatch::RenewMarker().
   supervisor::VerdictDesk& verdicts;
   ExpiryGuard& expiries;
+  supervisor::fitness::ReadinessDesk& readiness;
 };
 
 /// Plans, and the jobs that carry them out.

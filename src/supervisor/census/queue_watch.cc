@@ -80,8 +80,10 @@ void QueueWatch::Observe(const CensusReport& report, NodeActivity* activity,
             kNextAttemptWithin) {
       activity->untried.insert(key);
     }
-    // A queue that was opened with points shows no backlog in its counters while it delivers them.
-    if (listed.bytes_read > listed.bytes_written && !IsReadToItsEnd(listed) && queue.delivered_at &&
+    // The counters do not show the backlog of a queue that was opened with points, or has dropped
+    // some, so it counts as holding points for as long as it delivers.
+    if ((listed.bytes_read > listed.bytes_written || listed.dropped > 0) &&
+        !IsReadToItsEnd(listed) && queue.delivered_at &&
         now - *queue.delivered_at < kNextAttemptWithin) {
       activity->untried.insert(key);
     }

@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-almanac_library(supervisor_fitness SOURCES claims.cc fit_shards.cc judge.cc live_readiness.cc readiness.cc readiness_question.cc
+almanac_library(supervisor_fitness SOURCES claims.cc fit_shards.cc judge.cc live_readiness.cc readiness.cc readiness_desk.cc readiness_question.cc
   standing.cc table.cc DEPS almanac_supervisor_losses)
 
 almanac_test(fitness_test PROGRAM shard_tests

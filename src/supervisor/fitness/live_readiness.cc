@@ -32,11 +32,22 @@ Readiness ReadinessNow(const Census& census, Evidence evidence, NodeId asked) {
   return ReadinessOf(Judge(evidence), asked);
 }
 
-Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence, NodeId asked,
-                                 Instant now) {
-  if (census.last_current_at() < now - kRefusalWithoutLeaderMax || !census.watches_activity()) {
-    return {};
-  }
+void LastVerdicts::Note(NodeId node, Readiness verdict, Instant now) {
+  const std::lock_guard lock(mutex_);
+  if (node != NodeId()) verdicts_[node] = {verdict, now};
+}
+
+Readiness LastVerdicts::Of(NodeId node, Instant now) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = verdicts_.find(node);
+  const bool is_recent =
+      found != verdicts_.end() && now - found->second.second < kRefusalWithoutLeaderMax;
+  return is_recent ? found->second.first : Readiness();
+}
+
+Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence,
+                                 const LastVerdicts& last, NodeId asked, Instant now) {
+  if (census.last_current_at() < now - kRefusalWithoutLeaderMax) return {};
   const Judge judge(evidence);
   const model::Observations& noted = model::ObservationsOf(evidence.cluster);
   // The leader may have died before it could record an absence that this server has seen.
@@ -45,8 +56,16 @@ Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence,
     return node != nullptr && census.AbsenceSince(*node) >= Certainty::kSuspected;
   };
   const auto is_owed = [&](NodeId id) {
-    return IsHeldForCatchUp(noted.AbsenceOf(id), noted, evidence.now) ||
-           judge.OfNode(id).Has(Condition::kCatchingUp) || has_just_been_away(id);
+    return census.watches_activity() &&
+           (IsHeldForCatchUp(noted.AbsenceOf(id), noted, evidence.now) ||
+            judge.OfNode(id).Has(Condition::kCatchingUp) || has_just_been_away(id));
+  };
+  const auto find_bar = [&](NodeId id) -> std::optional<Condition> {
+    using enum Condition;
+    const Conditions is = judge.OfNode(id);
+    if (is_owed(id)) return is.Has(kDown) ? kDown : kCatchingUp;
+    if (const Readiness verdict = last.Of(id, now); !verdict.gets_clients()) return verdict.bar;
+    return FindBarringCondition(is.Among({kRefilling, kMaintenance, kDraining}), Purpose::kClients);
   };
   const auto may_be_complete = [&](NodeId id) {
     return judge.IsOwedOnlyBySilentSenders(id) && !has_just_been_away(id);
@@ -54,12 +73,13 @@ Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence,
   const auto can_take_clients = [&](const DataNodeReport& other) {
     const NodeId id = other.node.id;
     return other.last_contact &&
-           (!is_owed(id) || (may_be_complete(id) && !may_be_complete(asked))) &&
+           (!find_bar(id) ||
+            (is_owed(id) && is_owed(asked) && may_be_complete(id) && !may_be_complete(asked))) &&
            IsFit(judge.OfNode(id).Without({Condition::kCatchingUp}), Purpose::kClients);
   };
-  if (!is_owed(asked) || std::ranges::none_of(evidence.census.nodes, can_take_clients)) return {};
-  const bool is_down = judge.OfNode(asked).Has(Condition::kDown);
-  return {Readiness::Kind::kBarred, is_down ? Condition::kDown : Condition::kCatchingUp};
+  const std::optional<Condition> bar = find_bar(asked);
+  if (!bar || std::ranges::none_of(evidence.census.nodes, can_take_clients)) return {};
+  return {Readiness::Kind::kBarred, *bar};
 }
 
 }  // namespace almanac::supervisor::fitness

@@ -6,6 +6,9 @@
 // Layer: supervisor/fitness. Never blocks.
 #pragma once
 
+#include <map>
+#include <mutex>
+#include <utility>
 #include "supervisor/census/census.h"
 #include "supervisor/fitness/readiness.h"
 
@@ -18,12 +21,24 @@ namespace almanac::supervisor::fitness {
 [[nodiscard]] Readiness ReadinessNow(const Census& census, Evidence evidence, NodeId asked);
 
 /// How long after its last contact with a leader a server still refuses a node.
-inline constexpr std::chrono::seconds kRefusalWithoutLeaderMax{10};
+inline constexpr std::chrono::minutes kRefusalWithoutLeaderMax{10};
 
-/// The answer of a server that has got none from a leader. It refuses only a node that is owed
-/// handoff, and only while it reaches another node that is not barred, or that unlike this one is
-/// owed only by silent senders.
+/// The last answer of a leader that this server has given for each data node. Thread-safe.
+class LastVerdicts {
+ public:
+  void Note(NodeId node, Readiness verdict, Instant now);
+  /// kUndecided without one, or if it is older than kRefusalWithoutLeaderMax.
+  [[nodiscard]] Readiness Of(NodeId node, Instant now) const;
+
+ private:
+  mutable std::mutex mutex_;
+  std::map<NodeId, std::pair<Readiness, Instant>> verdicts_;
+};
+
+/// The answer of a server that has got none from a leader. It refuses a node that its last verdict
+/// or the replicated records bar, but only while it reaches another node that they do not bar, or
+/// that unlike this one is owed only by silent senders.
 [[nodiscard]] Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence,
-                                               NodeId asked, Instant now);
+                                               const LastVerdicts& last, NodeId asked, Instant now);
 
 }  // namespace almanac::supervisor::fitness

@@ -10,15 +10,28 @@ namespace almanac::supervisor::fitness {
 namespace {
 
 constexpr std::chrono::milliseconds kBetweenReadinessQuestions{50};
+constexpr std::chrono::seconds kOpeningTime{10};
 
 }  // namespace
 
 bool ReadinessQuestion::HasJustOpened() const {
-  return server_.clock.Now() < server_.opened_at + kRefusalWithoutLeaderMax;
+  return server_.clock.Now() < server_.opened_at + kOpeningTime;
 }
 
 bool ReadinessQuestion::NeedsLeader() const {
   return !server_.leads() && (server_.knows_leader() || HasJustOpened());
+}
+
+NodeId ReadinessQuestion::FindAsked(const model::Cluster& cluster) const {
+  NodeId asked;
+  for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
+    if (node_ == node.tcp_address || node_ == node.http_address ||
+        node_ == datanode::RemoteHttpAddress({node.tcp_address, node.http_address}) ||
+        node_ == std::to_string(node.id.value())) {
+      asked = node.id;
+    }
+  }
+  return asked;
 }
 
 Readiness ReadinessQuestion::OwnAnswer() const {
@@ -27,23 +40,25 @@ Readiness ReadinessQuestion::OwnAnswer() const {
   // metadata already has its refill.
   const auto report = server_.census.report();
   const auto cluster = server_.store.view()->cluster;
-  NodeId asked;
-  for (const model::Node& node : cluster->public_state().data_nodes->nodes) {
-    if (node_ == node.tcp_address || node_ == node.http_address ||
-        node_ == datanode::RemoteHttpAddress({node.tcp_address, node.http_address}) ||
-        node_ == std::to_string(node.id.value())) {
-      asked = node.id;
-    }
-  }
+  const NodeId asked = FindAsked(*cluster);
   const Evidence evidence{*report, *cluster, server_.clock.WallNow()};
-  return server_.leads()
-             ? ReadinessNow(server_.census, evidence, asked)
-             : ReadinessWithoutLeader(server_.census, evidence, asked, server_.clock.Now());
+  const Instant now = server_.clock.Now();
+  if (!server_.leads()) {
+    return ReadinessWithoutLeader(server_.census, evidence, server_.last_verdicts, asked, now);
+  }
+  const Readiness verdict = ReadinessNow(server_.census, evidence, asked);
+  server_.last_verdicts.Note(asked, verdict, now);
+  return verdict;
 }
 
 std::optional<Readiness> ReadinessQuestion::Try() const {
   Readiness answer = server_.ask_leader(node_, deadline_);
-  if (answer.kind == Readiness::Kind::kUndecided) answer = OwnAnswer();
+  if (answer.kind == Readiness::Kind::kUndecided) {
+    answer = OwnAnswer();
+  } else {
+    server_.last_verdicts.Note(FindAsked(*server_.store.view()->cluster), answer,
+                               server_.clock.Now());
+  }
   if (answer.kind != Readiness::Kind::kUndecided || !HasJustOpened() ||
       server_.clock.Now() + kBetweenReadinessQuestions >= deadline_) {
     return answer;

@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "store/store.h"
 #include "supervisor/census/census.h"
+#include "supervisor/fitness/live_readiness.h"
 #include "supervisor/fitness/readiness.h"
 
 namespace almanac::supervisor::fitness {
@@ -26,6 +27,7 @@ inline constexpr std::chrono::milliseconds kLeaderReadinessPatience{1500};
 struct AskedServer {
   const store::Store& store;
   const Census& census;
+  LastVerdicts& last_verdicts;
   const Clock& clock;
   Instant opened_at;  ///< When it began to respond.
   std::function<bool()> leads;
@@ -56,6 +58,8 @@ class ReadinessQuestion {
  private:
   /// Such a server may have neither a leader nor the record yet, although the cluster has both.
   [[nodiscard]] bool HasJustOpened() const;
+  /// No id if the cluster has no such node.
+  [[nodiscard]] NodeId FindAsked(const model::Cluster& cluster) const;
 
   AskedServer server_;
   std::string node_;

@@ -2,12 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // GET /data-ready: whether a data node should get clients. A node is reported as not ready only if
-// the leader has decided so, or has recorded that the node is owed handoff.
+// a leader has decided so, or has recorded a reason.
 #include <string>
 
 #include <boost/json.hpp>
 
 #include "server/api/routes.h"
+#include "supervisor/fitness/readiness_desk.h"
 #include "supervisor/fitness/readiness_question.h"
 
 namespace almanac::server::routes {
@@ -24,6 +25,7 @@ fitness::AskedServer AskedServerOf(const ApiContext& context) {
   const Member& member = context.member;
   return {context.store,
           context.data.census,
+          context.data.readiness.last_verdicts(),
           context.clock,
           context.opened_at,
           [&member] { return member.leadership().is_serving; },
@@ -53,11 +55,12 @@ void DataReady(const CallPtr& call) {
   }
   const ApiContext& context = call->context();
   const fitness::ReadinessQuestion question(AskedServerOf(context), node);
+  if (call->Parameter("relayed") == "true" || !question.NeedsLeader()) {
+    return ReplyReadiness(call, question.OwnAnswer());
+  }
   // Ask the leader on the caller's behalf, because a load balancer follows no redirect.
-  const bool is_submitted = call->Parameter("relayed") != "true" && question.NeedsLeader() &&
-                            context.workers.questions.Submit(
-                                [call, question] { ReplyReadiness(call, question.Await()); });
-  if (!is_submitted) ReplyReadiness(call, question.OwnAnswer());
+  context.data.readiness.Ask(node, question, context.workers.questions,
+                             [call](fitness::Readiness answer) { ReplyReadiness(call, answer); });
 }
 
 }  // namespace almanac::server::routes

@@ -98,13 +98,13 @@ supervisor::fitness::ReadinessQuestion SupervisedCluster::AskReadiness(const Sim
   SupervisingServer& asked = leader_ != 0
                                  ? *running_.at(leader_)
                                  : *std::ranges::min_element(running_, {}, start_of)->second;
-  return {
-      {asked.replica.store(), asked.parts.census(), servers_clock_, asked.started_at,
-       [&asked] { return asked.replica.leadership().is_serving; }, [this] { return leader_ != 0; },
-       [this, &host](const std::string& /*node*/, Deadline /*deadline*/) {
-         return leader_ != 0 ? ReadinessOf(host) : supervisor::fitness::Readiness();
-       }},
-      host.tcp()};
+  return {{asked.replica.store(), asked.parts.census(), asked.last_verdicts, servers_clock_,
+           asked.started_at, [&asked] { return asked.replica.leadership().is_serving; },
+           [this] { return leader_ != 0; },
+           [this, &host](const std::string& /*node*/, Deadline /*deadline*/) {
+             return leader_ != 0 ? ReadinessOf(host) : supervisor::fitness::Readiness();
+           }},
+          host.tcp()};
 }
 
 supervisor::fitness::Readiness SupervisedCluster::ReadinessOf(const SimHost& host) const {

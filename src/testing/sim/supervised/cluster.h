@@ -28,6 +28,7 @@ struct ClusterSettings {
     server::ShardsConfig config;
     config.move_grace = seconds(10);
     config.node_statistics = "on";
+    config.auto_refill = false;  // Most scenarios start each job themselves.
     return config;
   }();
   Duration step_down_time{};

@@ -11,6 +11,7 @@
 #include <memory>
 
 #include "http/server/exchange.h"
+#include "supervisor/fitness/live_readiness.h"
 #include "supervisor/orders/job_starter.h"
 #include "supervisor/supervisor.h"
 #include "testing/sim/supervised/hosts.h"
@@ -28,6 +29,7 @@ struct SupervisingServer {
 
   SimHosts& hosts;
   const Instant started_at = hosts.now();
+  supervisor::fitness::LastVerdicts last_verdicts;
   std::stop_source stop;
   ModelledReplica replica;
   datanode::NodeObserver observer;
