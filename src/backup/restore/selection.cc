@@ -74,6 +74,13 @@ class RestoreSelector {
     const auto add = [&](const std::string& database, model::PlacementRule rule) {
       if (rule != model::PlacementRule::kUnset) selection_.rules.push_back({database, rule});
     };
+    for (const model::RestoredDatabase& database : selection_.databases) {
+      const std::uint32_t minimum = saved.MinReplicasOf(SavedNameOf(database));
+      if (minimum <= model::kDefaultMinReplicas) continue;
+      selection_.warnings.push_back("the minimum of " + std::to_string(minimum) + " replicas of " +
+                                    database.name +
+                                    " is not restored; set it again with min-replicas");
+    }
     if (options_.is_cluster) {
       add("", saved.fallback);
       saved.databases.ForEach(
@@ -81,7 +88,7 @@ class RestoreSelector {
       return;
     }
     for (const model::RestoredDatabase& database : selection_.databases) {
-      const std::string& name = options_.database.empty() ? database.name : options_.database;
+      const std::string& name = SavedNameOf(database);
       if (saved.IsTogether(name)) {
         add(database.name, model::PlacementRule::kTogether);
       } else if (model::IsSplit(*state.databases.Find(name))) {
@@ -93,6 +100,10 @@ class RestoreSelector {
   [[nodiscard]] RestoreSelection Take() { return std::move(selection_); }
 
  private:
+  [[nodiscard]] const std::string& SavedNameOf(const model::RestoredDatabase& database) const {
+    return options_.database.empty() ? database.name : options_.database;
+  }
+
   void AddSubscriptions(const std::string& database, const model::RetentionPolicy& policy) {
     policy.subscriptions.ForEach([&](const model::Subscription& each) {
       selection_.subscriptions.push_back(

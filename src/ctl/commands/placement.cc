@@ -232,11 +232,15 @@ CommandResult RunMinReplicas(Invocation& invocation, const CommandFlags& all_fla
   }
   PrintWrapped(subject + (flags.is_dry_run ? " would be " : " is ") + std::to_string(minimum),
                invocation.out());
-  PrintWrapped(minimum == 1
-                   ? "Note: with one replica, a lost disk loses points; `rebalance` removes "
-                     "the replicas that a policy does not ask for"
-                   : "Note: the leader adds the replicas that existing shards lack; see `jobs`",
-               invocation.out());
+  if (minimum == 1) {
+    PrintWrapped(
+        "Note: with one replica, a lost disk loses points; `rebalance` removes the replicas that "
+        "no policy asks for",
+        invocation.out());
+  } else if (http::JsonFlag(*reply, "stored")) {
+    PrintWrapped("Note: if existing shards have fewer, the leader adds them; see `jobs`",
+                 invocation.out());
+  }
   if (flags.is_dry_run) invocation.out() << "Dry run: nothing was changed\n";
   return {};
 }

@@ -55,11 +55,18 @@ std::optional<HealthReason> CapacityReason(const ClusterFacts& facts,
     reason.advice =
         "that database is kept together, so each of its homes holds all of it, and more nodes of "
         "this size cannot help; delete points, shorten a retention policy, or enlarge the homes' "
-        "disks and their labels; or spread it over more nodes than it has replicas, at the price "
-        "that some queries on it then return nothing at random";
+        "disks and their labels; or spread it over more nodes than it has replicas";
     const std::string database = " -db " + ShellWord(name);
-    reason.commands = {"influxd-ctl usage" + database, "influxd-ctl placement spread" + database,
-                       "influxd-ctl rebalance" + database};
+    reason.commands = {"influxd-ctl usage" + database};
+    if (facts.health.census->HasAllGateways()) {
+      reason.advice += ", at the price that docs/gateway.md#limits then apply to its queries";
+      reason.commands.push_back("influxd-ctl placement spread" + database);
+      reason.commands.push_back("influxd-ctl rebalance" + database);
+    } else {
+      reason.advice +=
+          ", after you have added gateways, without which its queries would return nothing at "
+          "random";
+    }
     break;
   }
   return reason;

@@ -164,15 +164,15 @@ void AddSingleReplicas(const model::Cluster& cluster, std::vector<HealthReason>*
   });
   if (names.empty()) return;
   const std::string list = AbridgeList(names, kPlacementNamesMax);
-  const std::string step =
-      nodes == 1 ? "add a data node" : "run ALTER RETENTION POLICY on any data node";
   out->push_back(
       {.code = "single-replica",
        .text = (names.size() == 1 ? "policy " + list + " has" : "policies " + list + " have") +
                " one replica, so a lost disk loses points",
-       .advice = "to add a replica, " + step +
-                 ", and then run influxd-ctl heal; see "
-                 "docs/routine_tasks.md#change-the-replication-factor",
+       .advice = nodes == 1
+                     ? "to add a replica, add a data node"
+                     : "to add a replica, raise the minimum with influxd-ctl min-replicas, or run "
+                       "ALTER RETENTION POLICY on any data node, "
+                       "and then influxd-ctl heal; see docs/placement.md#the-minimum-of-replicas",
        .statements = std::move(statements)});
 }
 

@@ -144,8 +144,8 @@ TEST(Verification, ASplitDatabaseWaitsForItsRefillInsteadOfARebalance) {
       tally.split = {"db" + std::to_string(shard.value())};
       report.shards = std::make_shared<const ShardTally>(tally);
       facts.health.census = std::make_shared<const CensusReport>(report);
-      for (const HealthReason& note : AssessCluster(facts).notes) {
-        if (note.code == "databases-split") return note.commands;
+      for (const HealthReason& reason : AssessCluster(facts).reasons) {
+        if (reason.code == "databases-split") return reason.commands;
       }
       return std::vector<std::string>();
     };

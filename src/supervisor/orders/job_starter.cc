@@ -359,11 +359,16 @@ Result<PlannedJob> JobStarter::Run(const ShardOrder& order) {
       return MakePlan(order, job.get(), /*ignores_stalled_jobs=*/false);
     }
   }
-  if (planned && planned->tasks.empty() && order.kind == OrderKind::kHeal && order.nodes.empty()) {
-    // So does a heal whose work the leader has begun by itself.
+  const bool is_general = order.kind == OrderKind::kHeal || order.kind == OrderKind::kRebalance;
+  if (planned && planned->tasks.empty() && is_general && order.nodes.empty()) {
+    // So does an order whose work the leader has begun by itself.
     const auto seen = planned->cluster;
     if (const model::ShardJob* job = FindMinimumJob(*seen)) {
-      return MakePlan(order, job, /*ignores_stalled_jobs=*/false);
+      planned = MakePlan(order, job, /*ignores_stalled_jobs=*/false);
+      if (planned && order.kind == OrderKind::kRebalance) {
+        planned->plan.warnings.emplace_back(
+            "that job only adds replicas; repeat the command after it");
+      }
     }
   }
   if (!planned || planned->job || planned->tasks.empty() || order.is_dry_run) return planned;

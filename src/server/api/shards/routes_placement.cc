@@ -181,7 +181,7 @@ std::string WhyNotSpread(const ApiContext& context, const model::SetPlacementRul
   if (nodes.empty()) return "";
   return "no gateway has responded for " + NameList("data node", nodes, 3) +
          ", so queries on a spread database would return nothing at random; add gateways "
-         "(docs/gateway_setup.md), or accept that with -force";
+         "(docs/gateway_setup.md) and wait a minute, or accept that with -force";
 }
 
 /// It blocks, so run it on a worker thread.

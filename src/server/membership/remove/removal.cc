@@ -187,7 +187,8 @@ Result<Removals::Progress> Removals::RemoveAsLeader(const RemovalRequest& reques
                   request.http_address +
                       " is the last meta node, and removing it deletes the metadata of the data "
                       "nodes and databases that still exist; add another meta node first, or use "
-                      "remove-meta -force");
+                      "remove-meta -force -tcpAddr " +
+                      target.member->raft_address);
     }
     if (const Status reset = ResetLone(target, request.origin); !reset)
       return tl::unexpected(reset.error());
