@@ -322,6 +322,9 @@ TEST_F(ClientAcceptance, M08_SetDataAndPrune) {
 }
 
 TEST_F(ClientAcceptance, M08_DataNodesAndTheirShards) {
+  for (const char* target : {"/placement?rule=spread&force=true", "/min-replicas?replicas=1"}) {
+    ASSERT_EQ(group_.server(0).Post(target).value_or(http::ClientResponse()).status, 200);
+  }
   EXPECT_EQ(Failure(client_->DeleteDataNode(0)), "not_found: node not found");
   client_->SetOwnTcpAddress("d2:8088");
   EXPECT_EQ(client_->node_id(), 0U);

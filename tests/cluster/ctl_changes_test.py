@@ -44,7 +44,7 @@ class DryRun(unittest.TestCase):
             for node in (first, second):
                 cluster.add_data(node)
             ask = cluster.nodes[1]
-            cluster.create("one", 1)
+            cluster.place_as_the_reference().create("one", 1)
             group = first.fill_group("one", "rp", AT)
             owner, other = (first, second) if group["Shards"][0]["Owners"] == [first.node_id()] else (second, first)
             shard = str(group["Shards"][0]["ID"])

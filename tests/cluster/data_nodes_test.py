@@ -63,7 +63,7 @@ class World(harness.Cluster):
 
     def form_with_two(self, copies):
         """The cluster with two data nodes, and a database "db" that keeps so many copies."""
-        self.form()
+        self.form().place_as_the_reference()
         nodes = [self.new_data() for _ in range(2)]
         for node in nodes:
             self.add_data(node)

@@ -42,7 +42,7 @@ class ShowShards(unittest.TestCase):
         connection.request("GET", "/show-shards", headers={"Accept-Encoding": "gzip"})
         response = connection.getresponse()
         self.assertEqual(response.headers["Transfer-Encoding"], "chunked")
-        self.assertEqual(self.cluster.ctl("truncate-shards").returncode, 0)
+        self.assertEqual(self.cluster.ctl("truncate-shards", "-force").returncode, 0)
         shards = json.load(response)
         self.assertEqual([shard["id"] for shard in shards], list(range(1, SHARDS + 1)))
         self.assertEqual({shard["truncated-at"] for shard in shards}, {"0001-01-01T00:00:00Z"})

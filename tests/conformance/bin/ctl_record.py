@@ -163,7 +163,7 @@ class Lab:
                     last = j
                     if len(j["peers"] or []) == s["count"]:
                         for target in serverctl.REFERENCE_PLACEMENT:
-                            self.http("POST", j["leader"] or s["addr"], target, None, headers)
+                            self.http("POST", (j["leader"] or s["addr"]).rsplit(":", 1)[0] + ":8091", target, None, headers)
                         return
                 elif what == "disjoined":
                     j = json.loads(self.http("GET", s["addr"], "/status", None, headers)[1])

@@ -104,7 +104,7 @@ class Together(Case):
             self.assert_right(f"replication {factor}", factor)
 
         self.judge.write_batch(time.time_ns() - 3 * MINUTE)
-        self.cluster.must("truncate-shards", "-delay", "0s")
+        self.cluster.must("truncate-shards", "-force", "-delay", "0s")
         self.judge.wait_for_metadata()
         groups = len(self.cluster.shards(DATABASE))
         self.judge.write_batch(time.time_ns() + MINUTE)

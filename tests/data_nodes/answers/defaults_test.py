@@ -102,7 +102,9 @@ class Minimum(Case):
         self.assertEqual(self.cluster.shards("scratch"), {2: [first]})
 
         self.cluster.must("min-replicas", "default", "-db", "scratch")
-        self.cluster.must("heal", "-y", "-wait", "1m")
+        pc.wait_for("the leader's job", lambda: len(self.cluster.answer("jobs")["jobs"]) == 2)
+        for command in ("rebalance", "heal"):
+            self.cluster.must(command, "-y")
         self.wait_ok()
         self.assertEqual(len(second.read_shard("scratch", 2)), 1000)
 

@@ -40,7 +40,8 @@ class Placement(unittest.TestCase):
             self.assertIn("would be together", cluster.must("placement", "together", "-dry-run"))
             self.assertRegex(cluster.must("placement"), r"db +spread +yes")
             self.assertIn("run `rebalance`", cluster.must("placement", "together"))
-            (note,) = cluster.answer("rebalance", *TO_THE_END)["notes"]
+            note, staying = cluster.answer("rebalance", *TO_THE_END)["notes"]
+            self.assertIn("gets nothing of database db", staying)
             self.assertIn("SHOW statements on database db wait", note)
             write_days(cluster, DATABASE, [2])
             homes = self.assert_together(cluster)
@@ -92,7 +93,8 @@ class Placement(unittest.TestCase):
 
     def test_rebalance_moves_whole_databases(self):
         with kit.Cluster(1) as cluster:
-            cluster.form()
+            cluster.keeps_defaults = True
+            cluster.form().must("min-replicas", "1")
             self.assertTrue(cluster.answer("placement", "together", "-if-new")["stored"])
             (first,) = cluster.join_data(1, QUICK)
             names = ("a", "b", "c", "d")
@@ -153,7 +155,7 @@ class Placement(unittest.TestCase):
             self.assertIn("gets the rule spread", restore("parts", "3MiB"))
             self.assertTrue(placement(cluster, "parts")["split"])
 
-            cluster.must("placement", "spread")
+            cluster.must("placement", "spread", "-force")
             (metadata,) = glob.glob(directory + "/*.meta")
             restored = cluster.must("restore", "-meta-only-overwrite-force", "-y", metadata)
             self.assertIn("replace the placement rules", restored)
@@ -165,7 +167,7 @@ class Placement(unittest.TestCase):
             write_days(cluster, DATABASE, [0])
             self.assertEqual(cluster.ctl("truncate-shards").stderr, "")
             first.write(DATABASE, f"m v=1i {time.time_ns() + 3 * DAY}")
-            done = cluster.ctl("truncate-shards")
+            done = cluster.ctl("truncate-shards", "-force")
             self.assertEqual((done.returncode, done.stdout), (0, "Truncated shards.\n"))
             self.assertIn("warning: 1 truncated shard group may hold points later than the cut", done.stderr)
 

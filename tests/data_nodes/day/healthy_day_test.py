@@ -75,6 +75,8 @@ def watch(cluster, day):
 def false_complaints(values, complaints):
     """The true ones are required."""
     true = {"databases-split", "too-few-servers"}
+    if scenario.GATEWAYS and values.get("coordinator.pool-max-idle-time") == "10m":
+        true.add("pool-idle-time")
     # The statistics need a password, which the leader sends only over HTTPS if the TCP port uses TLS.
     if {"http.pprof-auth-enabled", "coordinator.https-enabled"} <= set(values) and "http.https-enabled" not in values:
         true.add("handoff-unknown")

@@ -38,7 +38,7 @@ class DelayedDeletion(tls_kit.TlsCase):
             self.add()
         self.cluster.let_the_leader_see()
         self.deletes_at = time.time() + 2 * MARGIN
-        self.cluster.must("truncate-shards", "-delay", f"{MARGIN}s")
+        self.cluster.must("truncate-shards", "-force", "-delay", f"{MARGIN}s")
         self.cluster.write_command("CreateShardGroup", Database=DATABASE, Policy="rp",
                                    Timestamp=time.time_ns() + (MARGIN + 1) * 10**9)
         disk_kit.restart(emptied, emptied.wipe)

@@ -44,7 +44,7 @@ class NoLoss(unittest.TestCase):
             (target,) = cluster.join_data(1, QUICK)
             with shard_load.Load([source, target], "db") as load:
                 load.wait_for(200)
-                cluster.must("truncate-shards", "-delay", "0s")
+                cluster.must("truncate-shards", "-force", "-delay", "0s")
                 self.assertEqual(post(cluster, "/copy-shard", src=source.tcp, dest=target.tcp, shard=shard), (204, ""))
                 self.assertEqual(post(cluster, "/remove-shard", src=source.tcp, shard=shard), (204, ""))
                 self.assertEqual(source.shard_files("db", shard), [])

@@ -77,7 +77,7 @@ class Progress(job_kit.JobCase):
         # With this grace, a deletion keeps 30 s away from the start of a shard group.
         first, _ = self.begin(copies=2, keys={"move-grace": "3s"})
         self.cluster.fill(days=1)
-        self.cluster.must("truncate-shards", "-delay", "25s")
+        self.cluster.must("truncate-shards", "-force", "-delay", "25s")
         first.write(job_kit.DATABASE, [f"m v=1i {time.time_ns() + 26 * 10**9}"], consistency="all")
         with Terminal(self.tool("remove-shard", first.tcp, "1"), {"TERM": "xterm"}) as terminal:
             self.assertRegex(terminal.expect("\n"),

@@ -37,7 +37,7 @@ class FormerHolders(QuerierCase):
     def drop_old_points(self):
         """Returns the results that are stored for them."""
         old = [row["id"] for row in self.cluster.leader().get_json("/show-shards") if row["retention-policy"] == "rp"]
-        self.cluster.must("truncate-shards", "-delay", "8s")
+        self.cluster.must("truncate-shards", "-force", "-delay", "8s")
         time.sleep(14)
         results = self.results()
         for shard in old:

@@ -132,7 +132,7 @@ class Reboot(unittest.TestCase):
             cluster.add_meta(self.hosts[name])
         cluster.must("user", "create", USER, "-as-admin")
         rule = "spread" if scenario.GATEWAYS else "together"
-        pc.wait_for("the placement is stored", lambda: not cluster.ctl("placement", rule).returncode, 30, 0.5)
+        pc.wait_for("the placement is stored", lambda: not cluster.ctl("placement", rule, "-force").returncode, 30, 0.5)
         self.hosts |= {name: self.start_data_node(name) for name in DATAS}
         for node in cluster.data:
             pc.wait_for(f"{node.name} listens", node.status, 30, 0.1)
@@ -264,7 +264,7 @@ class Reboot(unittest.TestCase):
 
         def look():
             done = self.cluster.ctl("-o", "json", "status", bind=",".join(node.http for node in self.cluster.nodes))
-            if done.returncode:
+            if done.returncode > 1 or (done.returncode and status_kit.accepting_splits(json.loads(done.stdout))["reasons"]):
                 warnings.append(f"{time.strftime('%X')} {json.loads(done.stdout).get('reasons', done.stdout)}")
         with self.repeating(look, 0.5):
             yield

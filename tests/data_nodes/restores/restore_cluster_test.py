@@ -98,7 +98,7 @@ class Rebuild(unittest.TestCase):
         for name in ("db", "wide"):
             old.create_database(name, copies=1)
         old.must("placement", "together", "-db", "db", "-on", node.tcp)
-        old.must("placement", "spread", "-db", "wide")
+        old.must("placement", "spread", "-force", "-db", "wide")
         for name in ("db", "wide"):
             node.write(name, kit.telegraf_lines(days=3), consistency="all")
         old.create_database("empty")
@@ -232,7 +232,7 @@ class Rebuild(unittest.TestCase):
             self.assertEqual(json.loads(done.stdout)["databases"], [name], done)
             return is_split(new, name), f"the backup kept database {name} together" in done.stderr
         self.assertEqual(restore_as("renamed"), (False, False))
-        new.must("placement", "spread")
+        new.must("placement", "spread", "-force")
         self.assertEqual(restore_as("split"), (True, True))
         new.must("placement", "together")
         self.assertEqual(restore_as("ruled"), (False, False))

@@ -196,7 +196,7 @@ class MisplacedPoints(MergeCase):
 
     def fill_three_shards(self, cluster: scenario.Cluster) -> dict:
         cluster.join_data(3, kit.index_settings("inmem"))
-        cluster.must("placement", "spread")
+        cluster.must("placement", "spread", "-force")
         kit.fill(cluster, "db", copies=1, days=1, hosts=30)
         self.assertEqual(len(cluster.shards("db")), 3)
         return kit.values_of(cluster, "db")
@@ -238,7 +238,7 @@ class MisplacedPoints(MergeCase):
         for copies in (1, 2):
             with self.subTest(copies=copies), scenario.Cluster(size=1).form() as cluster:
                 cluster.join_data(2 * copies, kit.index_settings("inmem"))
-                cluster.must("placement", "spread")
+                cluster.must("placement", "spread", "-force")
                 kit.fill(cluster, "db", copies=copies, days=1, hosts=30)
                 cluster.data[0].write("db", f"single v=1 {START}", consistency="all")
                 directory, placed = kit.back_up(cluster), shards_of_series(cluster)

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The advice of `status`: one cause for one fault, and commands that work when an operator pastes them."""
 import os
+import re
 import subprocess
 from pathlib import Path
 
@@ -24,7 +25,9 @@ class Advice(job_kit.JobCase):
         """What an operator sees whose flags include a path that a shell would split."""
         secret = Path(self.cluster.root, "the operator's secret")
         secret.write_text("not needed here")
-        return self.cluster.ctl("-secret-file", str(secret), "status", *flags).stdout
+        shown = self.cluster.ctl("-secret-file", str(secret), "status", *flags).stdout
+        # These scenarios spread their databases on purpose.
+        return re.sub(r"(?im)^warning: the shards of databases? .*\n(?:  .*\n)*", "", shown)
 
     def paste(self, command):
         """Runs the line in a shell, and confirms. Only a heal may fail, after it has started what it can."""

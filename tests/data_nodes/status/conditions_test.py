@@ -241,7 +241,10 @@ class Conditions(VolumeCase):
         self.assertNotIn("add a node and rebalance", cause["advice"])
         self.assertRegex(cause["advice"], "quer(y|ies)", "the price of spreading")
         steps = [line.split()[1:] for line in cause["commands"]]
-        self.assertIn(["placement", "spread", "-db", DATABASE], steps)
+        spreading = [["placement", "spread", "-db", DATABASE], ["rebalance", "-db", DATABASE]]
+        self.assertEqual(steps[1:], spreading if scenario.GATEWAYS else [])
+        if not scenario.GATEWAYS:
+            steps += [[*spreading[0], "-force"], spreading[1]]
         for words in steps:
             self.cluster.must(*words, *(kit.TO_THE_END if words[0] == "rebalance" else ()))
         self.wait_ok()

@@ -34,13 +34,13 @@ TEST(ClusterPlacement, WhoWasNotHeardForAnHourGetsNoNewShards) {
     dead = client->CreateDataNode("dead:8086", "dead:8088").value()->id();
     RetentionPolicySpec policy;
     policy.name = "rp";
-    policy.replica_n = 1;
-    EXPECT_TRUE(client->CreateDatabaseWithRetentionPolicy("db", policy));
+    // This database is always spread, and has no minimum of replicas.
+    EXPECT_TRUE(client->CreateDatabaseWithRetentionPolicy("_internal", policy));
   });
   const auto owners_at = [&](UnixNanos time) {
     std::set<std::uint64_t> owners;
     world.Do([&] {
-      const auto group = client->CreateShardGroup("db", "rp", time);
+      const auto group = client->CreateShardGroup("_internal", "rp", time);
       ASSERT_TRUE(group) << group.error().message;
       for (std::size_t i = 0; i < (*group)->shard_count(); ++i) {
         owners.insert((*group)->shard(i).owner(0));

@@ -159,7 +159,7 @@ def _save_and_truncate(world: World) -> None:
     """The saved points lie beyond the cut, so a data node would now write them to another group."""
     world.ledgers[MAIN].write(world.source, "saved", POINTS, "all", -DAY // 24)
     world.must("backup -db main {root}/saved")
-    world.must("truncate-shards -delay 0s")
+    world.must("truncate-shards -force -delay 0s")
 
 
 def _has_saved_points_once(world: World, _: Before) -> str:
@@ -253,7 +253,7 @@ COMMANDS = [
             _has_saved_points(MAIN), _save_and_drop),
     Command("restore-merge-truncated", ("restore -merge -y -db main -measurement saved {root}/saved",), (OWNER,),
             _has_saved_points_once, _save_and_truncate, rule="together"),
-    Command("truncate-shards", ("truncate-shards -delay 1s",), (DESTINATION,), _is_truncated,
+    Command("truncate-shards", ("truncate-shards -force -delay 1s",), (DESTINATION,), _is_truncated,
             then=lambda _: time.sleep(3)),
     Command("jobs-cancel", ("jobs cancel {job}",), (SOURCE, DESTINATION), _has_job_ended, _pause_move,
             shards=_TIME_TO_PAUSE, excludes=_BARRED_BY_JOB),
@@ -271,6 +271,7 @@ EXEMPT = {
     "join": "runs add-meta and add-data for the default ports of its own machine",
     "leave": "runs remove-meta and remove-data for the default ports of its own machine",
     "node-labels": "changes only the metadata; the commands that plan by labels are rows",
+    "min-replicas": "changes only the metadata; defaults_test has the job that follows",
     "clear-full": "changes only a mark, and runs as the advice for the condition `full`",
     "give-up-shards": "changes only a record, and runs as the advice after an only copy was destroyed",
 }
