@@ -5,14 +5,17 @@
 
 The old cluster runs the reference's influxd-meta if that lies beside the real data node, and otherwise Almanac.
 """
+import dataclasses
 import http.client
 import itertools
+import json
 import re
 import shutil
 import ssl
 import sys
 import tempfile
 import threading
+import tomllib
 import unittest
 from pathlib import Path
 
@@ -23,6 +26,7 @@ import scenario  # noqa: E402
 # isort: split
 import auth_test  # noqa: E402
 import data_node  # noqa: E402
+import gated_node  # noqa: E402
 import harness  # noqa: E402
 import migration_host  # noqa: E402
 import process_cluster as pc  # noqa: E402
@@ -33,6 +37,8 @@ import wire  # noqa: E402
 ACTIONS_MAX = 12
 SSH_LINE = re.compile(r"^ssh (meta\d) (.*) &&$", re.MULTILINE)
 SECRET = "a secret of the whole cluster"
+#: Why the gateways are only installed, but do not run.
+NO_GATEWAYS = "the test has no network namespace"
 
 
 class Workload(threading.Thread):
@@ -138,8 +144,12 @@ class Migration(unittest.TestCase):
 
     def form(self, data_settings, meta_settings):
         cluster = self.cluster
-        self.hosts = [migration_host.Host(Path(cluster.root) / f"host{i}", self.old_package,
-                                          cluster.new_data(data_settings)) for i in range(3)]
+        self.hosts = []
+        for i in range(3):
+            node = cluster.new_data(data_settings)
+            gateway = None if NO_GATEWAYS else gated_node.Gateway(cluster.bin_dir, node)
+            cluster.gateways += [gateway] if gateway else []
+            self.hosts.append(migration_host.Host(Path(cluster.root) / f"host{i}", self.old_package, node, gateway))
         for host in self.hosts:
             host.meta.settings = dict(meta_settings)
             host.meta.configure()
@@ -169,12 +179,45 @@ class Migration(unittest.TestCase):
         harness.wait_members(self.cluster.nodes, 3, 60)
         migrated = self.make_progress("almanac")
         self.assertGreater(migrated["Index"], 10**12)
+        self.update_data_nodes(variables)
+        self.make_progress("gateways")
         self.assertIn("Restored the metadata", self.follow("Move back to the reference", variables))
         back = self.make_progress("back")
         self.assertEqual((back["ClusterID"], back["MetaNodes"]), (old["ClusterID"], old["MetaNodes"]))
         self.assertLess(back["Index"], 10**12)
         self.assertGreater(back["MaxShardID"], migrated["MaxShardID"])
         self.assert_nothing_is_lost()
+
+    def update_data_nodes(self, variables):
+        """Of the page's keys, it sets only the timers, because the others need users.
+
+        The restarts omit `maintenance`, whose waits would triple the duration.
+        """
+        def ctl(words):
+            return self.hosts[0].run(f"influxd-ctl -bind {self.hosts[0].meta.http} {words}", {}, variables, self.packages)
+
+        page = (shell_blocks.ROOT / "docs/migrate.md").read_text()
+        keys = tomllib.loads(re.search("```toml\n(.*?)```", page, re.DOTALL)[1])
+        for node in self.cluster.data:
+            node.settings = dataclasses.replace(
+                node.settings, extra={section: keys[section] for section in ("coordinator", "hinted-handoff")})
+            node.write_config()
+        self.follow("Update the data nodes", variables)
+        for node in self.cluster.data:
+            node.stop()
+            node.start()
+        placed = {each["name"]: each["rule"] for each in json.loads(ctl("placement -o json"))["databases"]}
+        is_split = self.old_bin != Path(harness.BIN)  # Only the reference spreads it.
+        self.assertEqual((placed["db"], placed["idle"]), ("spread" if is_split else "together", "together"))
+        if NO_GATEWAYS:
+            print("the gateways do not run: " + NO_GATEWAYS, file=sys.stderr)
+            return
+
+        def has_no_warning():
+            status = json.loads(ctl("status -o json || true"))
+            return not status["reasons"] and is_split == any(
+                note["code"] == "databases-split" for note in status["notes"])
+        pc.wait_for("the status has no warning", has_no_warning, 60, 1)
 
     def make_progress(self, phase):
         """Waits for acknowledged writes of every kind, and returns the metadata."""
@@ -223,7 +266,8 @@ class Migration(unittest.TestCase):
             expected = {(f"q{n}", f"u{n}", f"grant to u{n - 1}", f"s{n}")[n % 4] for n in steps}
         else:
             expected = {f"q{n}" for n in steps}
-            expected |= {kind + phase for kind in ("", "grant to ", "to ") for phase in ("old", "almanac", "back")}
+            expected |= {kind + phase for kind in ("", "grant to ", "to ")
+                         for phase in ("old", "almanac", "gateways", "back")}
         self.assertEqual(expected - objects_in(harness.state_of(self.cluster.leader())), set())
         # A real node can hide the first write to a new shard until it restarts; see docs/data_nodes.md.
         may_lack = (0, 1) if scenario.REAL else (0,)
@@ -239,4 +283,5 @@ class Migration(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    NO_GATEWAYS = gated_node.enter_namespace()
     scenario.main()

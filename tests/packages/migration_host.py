@@ -5,6 +5,7 @@
 The page's commands run in bash. Host names become loopback addresses, and /etc is the root's. `apt` and `systemctl` are
 recorded, and carried out here when the block has ended: with dpkg, and by starting and stopping processes.
 The hosts share this machine's network, so `close-port` does not run; tests/image/production_test.py runs it.
+A gateway runs with the redirect of `gated_node` in place of its unit's, and only if the test has a network namespace.
 """
 import json
 import os
@@ -15,6 +16,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 import data_node
+import gated_node
 import process_cluster as pc
 import scratch_root
 
@@ -48,10 +50,11 @@ class MetaServer(pc.Node):
 
 
 class Host:
-    def __init__(self, path: Path, old_package: Path, data: data_node.DataNode) -> None:
+    def __init__(self, path: Path, old_package: Path, data: data_node.DataNode,
+                 gateway: gated_node.Gateway | None) -> None:
         self.root = scratch_root.Root(path, has_user=True)
         self.root.dpkg("-i", old_package)
-        self.meta, self.data = MetaServer(path), data
+        self.meta, self.data, self.gateway = MetaServer(path), data, gateway
         self.unit = "influxdb-meta"  # The unit under which the meta server runs.
         self.defaults = path / "etc/default/influxd-meta"
 
@@ -84,6 +87,14 @@ class Host:
             case ["apt", "remove", "almanac-meta"]:
                 self._stop("influxd-meta")  # prerm does this on a running system.
                 self.root.dpkg("--remove", "almanac-meta")
+            case ["apt", "purge", "almanac-gateway"]:
+                if self.gateway:
+                    self.gateway.remove()  # prerm does this on a running system.
+                self.root.dpkg("--purge", "almanac-gateway")
+            case ["systemctl", "enable", "--now", "influxd-gateway"]:
+                assert os.access(self.root.path / "usr/bin/influxd-gateway", os.X_OK)
+                if self.gateway:
+                    self.gateway.start()
             case ["systemctl", "disable", "--now", unit]:
                 self._stop(unit)
             case ["systemctl", "enable", "--now", "influxd-meta" | "influxdb-meta" as unit]:
