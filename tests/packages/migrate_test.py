@@ -194,7 +194,8 @@ class Migration(unittest.TestCase):
         The restarts omit `maintenance`, whose waits would triple the duration.
         """
         def ctl(words):
-            return self.hosts[0].run(f"influxd-ctl -bind {self.hosts[0].meta.http} {words}", {}, variables, self.packages)
+            host = self.hosts[0]
+            return host.run(f"influxd-ctl -bind {host.meta.http} {words}", {}, variables, self.packages)
 
         page = (shell_blocks.ROOT / "docs/migrate.md").read_text()
         keys = tomllib.loads(re.search("```toml\n(.*?)```", page, re.DOTALL)[1])
