@@ -144,7 +144,10 @@ TEST(Verification, ASplitDatabaseWaitsForItsRefillInsteadOfARebalance) {
       tally.split = {"db" + std::to_string(shard.value())};
       report.shards = std::make_shared<const ShardTally>(tally);
       facts.health.census = std::make_shared<const CensusReport>(report);
-      for (const HealthReason& reason : AssessCluster(facts).reasons) {
+      const server::ClusterStatus status = AssessCluster(facts);
+      // It is a note only while a job gathers the database.
+      const bool has_job = !model::JobsOf(world.cluster()).jobs.empty();
+      for (const HealthReason& reason : has_job ? status.notes : status.reasons) {
         if (reason.code == "databases-split") return reason.commands;
       }
       return std::vector<std::string>();

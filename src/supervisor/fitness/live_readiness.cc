@@ -8,6 +8,13 @@
 #include "supervisor/losses/catch_up_watch.h"
 
 namespace almanac::supervisor::fitness {
+namespace {
+
+/// A verdict that was older than this when the leader was lost says nothing about that time. The
+/// shipped probes ask more often.
+constexpr std::chrono::seconds kVerdictAgeMax{15};
+
+}  // namespace
 
 bool CountsAsStarting(const Census& census, const Evidence& evidence, NodeId id) {
   const CensusReport& report = evidence.census;
@@ -37,23 +44,23 @@ void LastVerdicts::Note(NodeId node, Readiness verdict, Instant now) {
   if (node != NodeId()) verdicts_[node] = {verdict, now};
 }
 
-Readiness LastVerdicts::Of(NodeId node, Instant now) const {
+Readiness LastVerdicts::Of(NodeId node, Instant since) const {
   const std::lock_guard lock(mutex_);
   const auto found = verdicts_.find(node);
-  const bool is_recent =
-      found != verdicts_.end() && now - found->second.second < kRefusalWithoutLeaderMax;
-  return is_recent ? found->second.first : Readiness();
+  return found != verdicts_.end() && found->second.second > since ? found->second.first
+                                                                  : Readiness();
 }
 
 Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence,
-                                 const LastVerdicts& last, NodeId asked, Instant now) {
+                                 const LastVerdicts& last, NodeId asked, Instant now,
+                                 bool is_stopping) {
   if (census.last_current_at() < now - kRefusalWithoutLeaderMax) return {};
   const Judge judge(evidence);
   const model::Observations& noted = model::ObservationsOf(evidence.cluster);
   // The leader may have died before it could record an absence that this server has seen.
   const auto has_just_been_away = [&](NodeId id) {
     const DataNodeReport* node = evidence.census.Find(id);
-    return node != nullptr && census.AbsenceSince(*node) >= Certainty::kSuspected;
+    return !is_stopping && node != nullptr && census.AbsenceSince(*node) >= Certainty::kSuspected;
   };
   const auto is_owed = [&](NodeId id) {
     return census.watches_activity() &&
@@ -64,8 +71,14 @@ Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence,
     using enum Condition;
     const Conditions is = judge.OfNode(id);
     if (is_owed(id)) return is.Has(kDown) ? kDown : kCatchingUp;
-    if (const Readiness verdict = last.Of(id, now); !verdict.gets_clients()) return verdict.bar;
-    return FindBarringCondition(is.Among({kRefilling, kMaintenance, kDraining}), Purpose::kClients);
+    // The records are newer than a verdict, and a node that is down fails its own probe.
+    constexpr Conditions kRecorded{kRefilling, kMaintenance, kDraining};
+    const Readiness verdict = last.Of(id, census.last_current_at() - kVerdictAgeMax);
+    if (!verdict.gets_clients() && verdict.bar != kDown && verdict.bar != kMaintenance &&
+        verdict.bar != kDraining) {
+      return verdict.bar;
+    }
+    return FindBarringCondition(is.Among(kRecorded), Purpose::kClients);
   };
   const auto may_be_complete = [&](NodeId id) {
     return judge.IsOwedOnlyBySilentSenders(id) && !has_just_been_away(id);
@@ -75,7 +88,8 @@ Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence,
     return other.last_contact &&
            (!find_bar(id) ||
             (is_owed(id) && is_owed(asked) && may_be_complete(id) && !may_be_complete(asked))) &&
-           IsFit(judge.OfNode(id).Without({Condition::kCatchingUp}), Purpose::kClients);
+           (is_stopping ||
+            IsFit(judge.OfNode(id).Without({Condition::kCatchingUp}), Purpose::kClients));
   };
   const std::optional<Condition> bar = find_bar(asked);
   if (!bar || std::ranges::none_of(evidence.census.nodes, can_take_clients)) return {};

@@ -27,8 +27,8 @@ inline constexpr std::chrono::minutes kRefusalWithoutLeaderMax{10};
 class LastVerdicts {
  public:
   void Note(NodeId node, Readiness verdict, Instant now);
-  /// kUndecided without one, or if it is older than kRefusalWithoutLeaderMax.
-  [[nodiscard]] Readiness Of(NodeId node, Instant now) const;
+  /// kUndecided unless the verdict was given after `since`.
+  [[nodiscard]] Readiness Of(NodeId node, Instant since) const;
 
  private:
   mutable std::mutex mutex_;
@@ -37,8 +37,10 @@ class LastVerdicts {
 
 /// The answer of a server that has got none from a leader. It refuses a node that its last verdict
 /// or the replicated records bar, but only while it reaches another node that they do not bar, or
-/// that unlike this one is owed only by silent senders.
+/// that unlike this one is owed only by silent senders. A server that `is_stopping` ends its own
+/// connections, so it concludes nothing from them.
 [[nodiscard]] Readiness ReadinessWithoutLeader(const Census& census, const Evidence& evidence,
-                                               const LastVerdicts& last, NodeId asked, Instant now);
+                                               const LastVerdicts& last, NodeId asked, Instant now,
+                                               bool is_stopping);
 
 }  // namespace almanac::supervisor::fitness

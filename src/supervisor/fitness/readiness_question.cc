@@ -44,7 +44,8 @@ Readiness ReadinessQuestion::OwnAnswer() const {
   const Evidence evidence{*report, *cluster, server_.clock.WallNow()};
   const Instant now = server_.clock.Now();
   if (!server_.leads()) {
-    return ReadinessWithoutLeader(server_.census, evidence, server_.last_verdicts, asked, now);
+    return ReadinessWithoutLeader(server_.census, evidence, server_.last_verdicts, asked, now,
+                                  server_.is_stopping());
   }
   const Readiness verdict = ReadinessNow(server_.census, evidence, asked);
   server_.last_verdicts.Note(asked, verdict, now);

@@ -35,6 +35,7 @@ struct AskedServer {
   /// Returns the leader's answer for that node, or kUndecided. It blocks until the deadline at
   /// most.
   std::function<Readiness(const std::string&, Deadline)> ask_leader;
+  std::function<bool()> is_stopping = [] { return false; };
 };
 
 /// One request. Thread-compatible.

@@ -35,7 +35,8 @@ fitness::AskedServer AskedServerOf(const ApiContext& context) {
             if (leader.empty()) return fitness::Readiness();
             return fitness::ParseReadiness(
                 context.membership.peers.DataNodeReadiness(leader, node, deadline).value_or(""));
-          }};
+          },
+          [&member] { return member.is_stopping(); }};
 }
 
 void ReplyReadiness(const CallPtr& call, fitness::Readiness readiness) {
