@@ -186,6 +186,7 @@ class Server:
                 .replace("{single}", "-single-server" if self.single else ""))
         env = dict(os.environ, INFLUXDB_META_BOOTSTRAP_DELAY_ELECTIONS="0")   # saves seconds at each start
         env["INFLUXDB_SHARDS_VERIFY_INTERVAL"] = "0s"   # its calls to data nodes would land in any step
+        env["INFLUXDB_SHARDS_AUTO_REFILL"] = "false"   # and so would its jobs
         env.update(self.env or {})
         with open(self.logpath, "ab") as log:
             self.proc = subprocess.Popen(shlex.split(line), stdin=subprocess.DEVNULL, stdout=log,

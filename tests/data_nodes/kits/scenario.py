@@ -38,11 +38,9 @@ GATEWAYS = False
 class Cluster(harness.Cluster):
     """Meta servers (`nodes`) and data nodes (`data`). Leaving the `with` block kills all of them.
 
-    Most scenarios need to choose the owners and to start each job, so form() selects spread databases, no minimum of
-    replicas, and no `auto-refill` unless a server's environment has it. `keeps_defaults` turns that off.
+    Most scenarios need to choose the owners, so form() selects spread databases and no minimum of replicas, unless
+    the cluster `keeps_defaults`.
     """
-
-    keeps_defaults = False
 
     def __init__(self, size: int = 3, settings: Mapping[str, object] | None = None) -> None:
         super().__init__(size, settings)
@@ -66,13 +64,8 @@ class Cluster(harness.Cluster):
             raise pc.ClusterError("\n".join(crashes))
 
     def form(self) -> Self:
-        if self.keeps_defaults:
-            super().form()
-            return self
-        for node in self.nodes:
-            node.environment.setdefault("INFLUXDB_SHARDS_AUTO_REFILL", "false")
         super().form()
-        if all(node.bin_dir == self.bin_dir for node in self.nodes):
+        if not self.keeps_defaults and all(node.bin_dir == self.bin_dir for node in self.nodes):
             self.place_as_the_reference()
         return self
 
