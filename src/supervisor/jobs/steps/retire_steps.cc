@@ -249,7 +249,11 @@ StepReplay::Spare StepReplay::ProveSpare(NodeId node, Mode mode, Reach reach,
       Ask({.kind = Kind::kHandoff, .node = node, .reach = reach}, {Code::kHidden});
   if (handoff == nullptr) return Spare::kInProgress;
   // A lost shard's points may be in files that its node has set aside, which no proof reads.
-  const bool may_hide_points = IsShardLost() && !MergesStray() && !IsUndoing();
+  // A disk that has replaced the one with those files cannot have them, and its refill must end.
+  const bool is_other_disk =
+      task_.kind == TaskKind::kRefill && disk != nullptr &&
+      (disk->kind == model::DiskKind::kNew || disk->kind == model::DiskKind::kOld);
+  const bool may_hide_points = IsShardLost() && !is_other_disk && !MergesStray() && !IsUndoing();
   if (handoff->code == Code::kHidden || may_hide_points) {
     const auto merged = MergeIntoOwners(owners, merge, version);
     if (merged == Spare::kInProgress || merged == Spare::kUnlisted) return *merged;
