@@ -103,10 +103,11 @@ class Live(unittest.TestCase):
                                         for target in self.prometheus.get("targets")["activeTargets"]], ["up"] * 3)
 
     def start_a_job(self, certificate):
-        """Two nodes share a shard of `double` and own one of `single` each. A move then waits for its grace."""
+        """Two nodes share a shard of `double` and own one database with a single replica each. A move then waits for its grace."""
         settings = data_node.Settings(meta_tls=True, meta_secret=SECRET, tcp_tls=certificate)
         first, _ = self.cluster.join_data(2, settings)
-        for database, copies in (("double", 2), ("single", 1)):
+        self.cluster.must("min-replicas", "1")
+        for database, copies in (("double", 2), ("single", 1), ("other", 1)):
             self.cluster.create_database(database, copies)
             first.write(database, data_node.points(16, START, DAY // 32), consistency="all")
         (third,) = self.cluster.join_data(1, settings)

@@ -180,6 +180,8 @@ class Backups(unittest.TestCase):
                     shutil.rmtree(copy)
 
     def test_tls_and_authentication(self) -> None:
+        if not scenario.REAL:
+            self.skipTest("the fake's HTTP port has no TLS")
         with scenario.Cluster(size=1) as cluster:
             certificate, key = self_signed(cluster.root)
             cluster.nodes[0].settings = {

@@ -113,6 +113,9 @@ class Access(WithDataNode):
         self.assertEqual(self.api.get("user", "ql"), {"name": "ql", "permissions": {"two": ["ReadData"]}})
 
     def test_a_continuous_query_reads_nothing_that_a_reader_of_its_database_may_not(self):
+        if not scenario.REAL:
+            self.skipTest("the fake lets only an admin create a continuous query")
+
         def create(name, on, source, user="root"):
             self.node.query(f"CREATE CONTINUOUS QUERY {name} ON {on} BEGIN SELECT count(v) INTO t FROM {source} "
                             "GROUP BY time(1h) END", on, credentials=(user, kit.PASSWORD))

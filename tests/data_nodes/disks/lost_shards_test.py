@@ -196,7 +196,7 @@ class LostShards(job_kit.JobCase):
             self.assertEqual((kept[0], len(kept)), (earlier, 2), done.stdout + done.stderr)
             self.assertIn("cannot ask the leader for lost shards", done.stderr)
             self.assertEqual(prune("-only-prune")[1], kept)
-            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertEqual(done.returncode, 3, done.stderr)
         done, kept = prune()
         self.assertEqual((done.returncode, len(kept), earlier.exists()), (0, 1, False), done.stderr)
 

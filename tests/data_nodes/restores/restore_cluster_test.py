@@ -221,9 +221,10 @@ class Rebuild(unittest.TestCase):
         self.assertEqual((status("root", "old root"), status("root", "new")), (200, 401))
 
     def test_a_plain_restore_keeps_a_database_together_or_warns(self):
-        new = self.new_cluster()
-        self.assertIn("Will set the placement rule of database db to together",
-                      new.must("restore", "-y", self.directory))
+        new = self.enterContext(operator_kit.Cluster(1))
+        new.keeps_defaults = True
+        new.form().join_data(3, operator_kit.QUICK)
+        self.assertIn("Will set the placement rule of database wide to spread", new.must("restore", "-y", self.directory))
         self.assertEqual(rules(new), {"db": "together", "wide": "spread", "empty": "together"})
         self.assertEqual((is_split(new, "db"), is_split(new, "wide")), (False, True))
 

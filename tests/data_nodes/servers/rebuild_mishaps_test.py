@@ -76,10 +76,11 @@ class Mishaps(unittest.TestCase):
             return new.ctl("restore", "-cluster", "-dry-run", directory).stderr
         self.assertEqual(warnings(), "")
         new.join_data(1, status_kit.DEFAULTS)
-        self.assertRegex(warnings(), "will split databases a, b over 3 data nodes.*`placement together` before")
-        new.must("placement", "together")
-        self.assertEqual(warnings(), "")
+        self.assertRegex(warnings(), "will split databases a, b over 3 data nodes.*`placement together -db NAME`")
         new.must("restore", "-cluster", "-y", directory)
+        for database in ("a", "b"):
+            new.must("placement", "together", "-db", database)
+        new.must("rebalance", *operator_kit.TO_THE_END)
         self.assertEqual(len({frozenset(owners) for owners in new.shards("a").values()}), 1)
         self.assertEqual({node.count("a") for node in new.data for _ in range(120)}, {20})
 

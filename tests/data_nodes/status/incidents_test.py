@@ -207,7 +207,7 @@ class Replicas(IncidentCase):
             self.cluster.write_command("UpdateRetentionPolicy", Database=DATABASE, Name="rp", ReplicaN=2)
         self.operator.sees("shards-under-replicated")
         self.finish(OLD + later)
-        self.assertEqual(note_codes(self.operator.status()), ["too-few-servers"])
+        self.assertEqual(note_codes(self.operator.status()), ["too-few-servers", "groups-divided"])
 
     @covers("restore-open")
     def test_a_restore_is_interrupted(self):
