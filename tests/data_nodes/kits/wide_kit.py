@@ -116,7 +116,7 @@ def run_job(cluster: scenario.Cluster, *words: str, seconds: float = 900) -> int
     pc.wait_for("the job ends", lambda: leader.get_json(f"/jobs?id={job}&limit=1")["finished"], seconds, 0.5)
     state = leader.get_json(f"/jobs?id={job}")
     assert {task["result"] for task in state["tasks"]} == {"done"}, state
-    return len(state["tasks"])
+    return int(state["shards"])
 
 
 def metrics(cluster: scenario.Cluster) -> dict[str, float]:
