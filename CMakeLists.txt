@@ -1,12 +1,23 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(almanac VERSION 0.12.0 LANGUAGES CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+# The newest cross compiler that conda-forge has is one release behind.
+set(gcc_min 16)
+if(CMAKE_CROSSCOMPILING)
+  set(gcc_min 15)
+endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS gcc_min)
+  message(FATAL_ERROR "Almanac needs GCC ${gcc_min} or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}")
+endif()
+
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+# No source uses modules, and the scan would preprocess every file a second time.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 option(ALMANAC_CLIENT_ONLY "Build only libalmanac, which needs neither Rust nor the server's libraries" OFF)
 if(ALMANAC_CLIENT_ONLY OR NOT PROJECT_IS_TOP_LEVEL)

@@ -72,7 +72,7 @@ class DeltasBench {
 
   static Status Begin(Side& side, int groups) {
     auto server = LocalGroup::Start(ProgramBeside("influxd-meta"), 1, {});
-    if (!server) return tl::unexpected(server.error());
+    if (!server) return std::unexpected(server.error());
     side.server = std::move(*server);
     side.groups = groups;
     if (Status filled = side.server->Fill(groups); !filled) return filled;
@@ -117,10 +117,10 @@ class DeltasBench {
 
   Status Watchers() {
     auto state = large_.server->State(0);
-    if (!state) return tl::unexpected(state.error());
+    if (!state) return std::unexpected(state.error());
     const model::Cluster start(std::move(*state), model::PrivateState{}, model::ShardIndex());
     auto connected = Pollers::Connect(large_.server->port(0), kWatchers, clock_);
-    if (!connected) return tl::unexpected(connected.error());
+    if (!connected) return std::unexpected(connected.error());
     Pollers& watchers = **connected;
     Status status = watchers.AskForDeltas(start.index().value(), start.public_digest().value);
     RawConnection writer(large_.server->port(0), kWaitMax);
@@ -143,7 +143,7 @@ class DeltasBench {
     report_.AtMost("bytes per new group and client, with the HTTP header",
                    static_cast<double>(bytes), 1000, "B");
     const auto plain = PlainFanOutMillis(bytes, kWatchers, kChanges, clock_);
-    if (!plain) return tl::unexpected(plain.error());
+    if (!plain) return std::unexpected(plain.error());
     report_.Figure("1,000 watchers: a plain writer sends as many bytes (median)", *plain, "ms");
     report_.Figure("1,000 watchers: from the command to the last one (median)", Median(delays),
                    "ms");

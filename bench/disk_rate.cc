@@ -28,14 +28,14 @@ Error DiskError(const std::string& path) {
 
 Result<UniqueFd> MakeFile(const std::string& path, bool is_growing) {
   UniqueFd file(::open(path.c_str(), O_CREAT | O_RDWR | O_TRUNC | O_CLOEXEC, 0600));
-  if (!file.valid()) return tl::unexpected(DiskError(path));
+  if (!file.valid()) return std::unexpected(DiskError(path));
   if (is_growing) return file;
   const std::string zeroes(limits::kMiB, '\0');
   for (std::size_t at = 0; at < kFileBytes; at += zeroes.size()) {
     const ssize_t put = ::pwrite(file.get(), zeroes.data(), zeroes.size(), static_cast<off_t>(at));
-    if (put != static_cast<ssize_t>(zeroes.size())) return tl::unexpected(DiskError(path));
+    if (put != static_cast<ssize_t>(zeroes.size())) return std::unexpected(DiskError(path));
   }
-  if (::fsync(file.get()) != 0) return tl::unexpected(DiskError(path));
+  if (::fsync(file.get()) != 0) return std::unexpected(DiskError(path));
   return file;
 }
 
@@ -58,7 +58,7 @@ Result<double> Measure(const std::string& directory, bool is_growing, unsigned w
   for (unsigned i = 0; i < writers; ++i) {
     paths.push_back(directory + "/disk_rate." + std::to_string(i));
     Result<UniqueFd> file = MakeFile(paths.back(), is_growing);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     files.push_back(std::move(*file));
   }
   std::vector<std::uint64_t> counts(writers);
@@ -81,9 +81,9 @@ Result<double> Measure(const std::string& directory, bool is_growing, unsigned w
 Result<DiskRates> MeasureDiskRates(const std::string& directory, unsigned writers, Duration span,
                                    const Clock& clock) {
   const auto in_place = Measure(directory, /*is_growing=*/false, writers, span, clock);
-  if (!in_place) return tl::unexpected(in_place.error());
+  if (!in_place) return std::unexpected(in_place.error());
   const auto growing = Measure(directory, /*is_growing=*/true, writers, span, clock);
-  if (!growing) return tl::unexpected(growing.error());
+  if (!growing) return std::unexpected(growing.error());
   return DiskRates{*growing, *in_place};
 }
 

@@ -100,7 +100,7 @@ class FailoverBench {
   Status KillLeaders(const std::string& what, const testing::MetaSettings& settings,
                      double median_goal, double maximum_goal) {
     auto started = LocalGroup::Start(ProgramBeside("influxd-meta"), kServers, settings);
-    if (!started) return tl::unexpected(started.error());
+    if (!started) return std::unexpected(started.error());
     LocalGroup& group = **started;
     if (Status filled = group.Fill(100); !filled) return filled;
     PersistentWriter writer(group, clock_);
@@ -113,7 +113,7 @@ class FailoverBench {
     std::vector<double> lags;
     for (int kill = 0; kill < options_.kills; ++kill) {
       const auto gap = KillOne(group, writer, **client);
-      if (!gap) return tl::unexpected(gap.error());
+      if (!gap) return std::unexpected(gap.error());
       gaps.push_back(gap->polling);
       lags.push_back(1000 * (gap->library - gap->polling));
     }
@@ -132,8 +132,8 @@ class FailoverBench {
 
   Result<Gap> KillOne(LocalGroup& group, PersistentWriter& writer, MetaClient& client) {
     const auto leader = group.Leader();
-    if (!leader) return tl::unexpected(leader.error());
-    if (Status before = writer.Write(*leader); !before) return tl::unexpected(before.error());
+    if (!leader) return std::unexpected(leader.error());
+    if (Status before = writer.Write(*leader); !before) return std::unexpected(before.error());
     const Instant killed = clock_.Now();
     group.servers().server(*leader).Kill();
     Gap gap;
@@ -145,12 +145,12 @@ class FailoverBench {
         gap.library = Seconds(clock_.Now() - killed);
       });
       if (Status after = writer.Write((*leader + 1) % kServers); !after) {
-        return tl::unexpected(after.error());
+        return std::unexpected(after.error());
       }
       gap.polling = Seconds(clock_.Now() - killed);
     }
-    if (!called) return tl::unexpected(called.error());
-    if (Status back = Revive(group, *leader); !back) return tl::unexpected(back.error());
+    if (!called) return std::unexpected(called.error());
+    if (Status back = Revive(group, *leader); !back) return std::unexpected(back.error());
     return gap;
   }
 
@@ -158,9 +158,9 @@ class FailoverBench {
   Status Revive(LocalGroup& group, std::size_t server) {
     group.servers().server(server).Start();
     const auto leader = group.Leader();
-    if (!leader) return tl::unexpected(leader.error());
+    if (!leader) return std::unexpected(leader.error());
     const auto target = group.State(*leader);
-    if (!target) return tl::unexpected(target.error());
+    if (!target) return std::unexpected(target.error());
     const bool caught_up = PollUntil(clock_, clock_.Now() + kPatience, milliseconds(20), [&] {
       const auto state = group.State(server);
       return state && state->index >= target->index;
@@ -173,7 +173,7 @@ class FailoverBench {
     double longest = 0;
     for (int kill = 0; kill < 3; ++kill) {
       const auto leader = group.Leader();
-      if (!leader) return tl::unexpected(leader.error());
+      if (!leader) return std::unexpected(leader.error());
       const std::size_t follower = (*leader + 1) % kServers;
       bool is_killed = false;
       const Instant began = clock_.Now();

@@ -30,7 +30,7 @@ class HttpLoad {
   Result<HttpLoadResult> Run() {
     begin_ = clock_.Now() + plan_.warm_up;
     end_ = begin_ + plan_.window;
-    if (Status opened = Open(); !opened) return tl::unexpected(opened.error());
+    if (Status opened = Open(); !opened) return std::unexpected(opened.error());
     std::array<epoll_event, 256> events{};
     while (outstanding_ > 0) {
       const int ready = ::epoll_wait(epoll_.get(), events.data(), events.size(), 1000);

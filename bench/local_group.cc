@@ -85,7 +85,7 @@ Result<std::size_t> LocalGroup::Leader() {
 
 Status LocalGroup::Execute(std::string_view command) {
   const auto leader = Leader();
-  if (!leader) return tl::unexpected(leader.error());
+  if (!leader) return std::unexpected(leader.error());
   RawConnection connection(port(*leader), kPatience);
   const auto answer = connection.Ask(ExecuteRequest(command), kPatience);
   if (!answer || answer->status != 200) {
@@ -93,16 +93,16 @@ Status LocalGroup::Execute(std::string_view command) {
                          "execute: " + (answer ? answer->body : std::string("no answer")));
   }
   const auto response = wire::DecodeResponse(answer->body);
-  if (!response) return tl::unexpected(response.error());
+  if (!response) return std::unexpected(response.error());
   if (response->error) return almanac::Fail(ErrorCode::kRejected, *response->error);
   return {};
 }
 
 Status LocalGroup::Fill(int groups) {
   const auto leader = Leader();
-  if (!leader) return tl::unexpected(leader.error());
+  if (!leader) return std::unexpected(leader.error());
   auto state = State(*leader);
-  if (!state) return tl::unexpected(state.error());
+  if (!state) return std::unexpected(state.error());
   const auto filled = StateWithGroups(groups);
   const model::PublicState& from = filled->public_state();
   state->data_nodes = from.data_nodes;
@@ -122,7 +122,7 @@ Status LocalGroup::RestartWith(const std::string& key, const std::string& value)
   }
   for (std::size_t i = 0; i < group_->size(); ++i) group_->server(i).Start();
   const auto leader = Leader();
-  if (!leader) return tl::unexpected(leader.error());
+  if (!leader) return std::unexpected(leader.error());
   return {};
 }
 

@@ -173,7 +173,7 @@ class ModelBench {
   Status MeasureLookups() {
     const std::string bytes = wire::EncodeDataShared(cluster_->public_state()).ToString();
     const auto received = client::DecodeVersion(bytes, cluster_->group_id());
-    if (!received) return tl::unexpected(received.error());
+    if (!received) return std::unexpected(received.error());
     client::SnapshotCell cell;
     ClusterPtr state = *received;
     (void)cell.Install(state, clock_.Now(), true);

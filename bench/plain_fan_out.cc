@@ -29,9 +29,9 @@ struct Ends {
 
 Result<Ends> ConnectAll(unsigned count) {
   auto listener = ListenTcp({"127.0.0.1", 0});
-  if (!listener) return tl::unexpected(listener.error());
+  if (!listener) return std::unexpected(listener.error());
   const auto local = LocalAddress(listener->get());
-  if (!local) return tl::unexpected(local.error());
+  if (!local) return std::unexpected(local.error());
   Ends ends;
   for (unsigned i = 0; i < count; ++i) {
     ends.readers.push_back(std::make_unique<RawConnection>(local->port(), kPatience));
@@ -106,7 +106,7 @@ void DropAll(const std::vector<std::unique_ptr<RawConnection>>& readers, std::si
 Result<double> PlainFanOutMillis(std::size_t bytes, unsigned count, int rounds,
                                  const Clock& clock) {
   const auto ends = ConnectAll(count);
-  if (!ends) return tl::unexpected(ends.error());
+  if (!ends) return std::unexpected(ends.error());
   const std::string text(bytes, 'x');
   std::vector<double> millis;
   for (int round = 0; round < rounds; ++round) {

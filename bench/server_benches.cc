@@ -41,7 +41,7 @@ Result<HttpLoadResult> Load(
     LocalGroup& group, Duration window, const Clock& clock,
     const std::function<bool()>& goes_on = [] { return false; }) {
   const auto leader = group.Leader();
-  if (!leader) return tl::unexpected(leader.error());
+  if (!leader) return std::unexpected(leader.error());
   const AdminToggles toggles;
   HttpLoadPlan plan;
   plan.port = group.port(*leader);
@@ -60,7 +60,7 @@ int Finished(const Status& done, Report& report) {
 
 Status Idle(const RunOptions& options, const Clock& clock, Report& report) {
   auto group = LocalGroup::Start(ProgramBeside("influxd-meta"), kServers, {});
-  if (!group) return tl::unexpected(group.error());
+  if (!group) return std::unexpected(group.error());
   if (Status filled = (*group)->Fill(1'000); !filled) return filled;
   // Until what filling has set off is over.
   const Instant settled = clock.Now() + seconds(2);
@@ -125,13 +125,13 @@ Result<WallTime> ElectedAt(LocalGroup& group) {
 
 Status Restart(const Clock& clock, Report& report) {
   auto started = LocalGroup::Start(ProgramBeside("influxd-meta"), kServers, kNoSnapshots);
-  if (!started) return tl::unexpected(started.error());
+  if (!started) return std::unexpected(started.error());
   LocalGroup& group = **started;
   if (Status filled = group.Fill(kGroups); !filled) return filled;
   std::uint64_t entries = 0;
   for (int i = 0; i < 60 && entries < 100'000; ++i) {
     const auto load = Load(group, seconds(2), clock);
-    if (!load) return tl::unexpected(load.error());
+    if (!load) return std::unexpected(load.error());
     entries += load->all;
   }
   for (std::size_t i = 0; i < kServers; ++i) group.servers().server(i).Kill();
@@ -143,7 +143,7 @@ Status Restart(const Clock& clock, Report& report) {
   if (Status serving = AwaitWrite(group, clock); !serving) return serving;
   const WallTime served = clock.WallNow();
   const auto elected = ElectedAt(group);
-  if (!elected) return tl::unexpected(elected.error());
+  if (!elected) return std::unexpected(elected.error());
   report.Note(std::to_string(entries) + " entries behind the snapshot, " + std::to_string(kGroups) +
               " groups");
   report.Figure("from the start to the election", seconds_since(began, *elected), "s");
@@ -159,7 +159,7 @@ Status Restart(const Clock& clock, Report& report) {
 Status Memory(const RunOptions& options, const Clock& clock, Report& report) {
   auto started =
       LocalGroup::Start(ProgramBeside("influxd-meta"), 1, {{"snapshot-log-bytes", "2097152"}});
-  if (!started) return tl::unexpected(started.error());
+  if (!started) return std::unexpected(started.error());
   LocalGroup& group = **started;
   if (Status filled = group.Fill(kGroups); !filled) return filled;
   report.Figure("100,000 groups: peak while one command brings them all",
@@ -170,7 +170,7 @@ Status Memory(const RunOptions& options, const Clock& clock, Report& report) {
   const auto load = Load(group, seconds(options.seconds), clock, [&] {
     return clock.Now() < latest && group.SnapshotsTaken(0) - before < 2;
   });
-  if (!load) return tl::unexpected(load.error());
+  if (!load) return std::unexpected(load.error());
   for (const char* const encoding : {"", "Accept-Encoding: gzip\r\n"}) {
     RawConnection reader(group.port(0), kPatience);
     const std::string request =

@@ -62,14 +62,14 @@ class WatchersBench {
   Result<Setting> Begin(int groups, unsigned pollers) {
     Setting setting;
     auto group = LocalGroup::Start(ProgramBeside("influxd-meta"), 1, {});
-    if (!group) return tl::unexpected(group.error());
+    if (!group) return std::unexpected(group.error());
     setting.group = std::move(*group);
     if (Status filled = setting.group->Fill(groups); !filled) {
-      return tl::unexpected(filled.error());
+      return std::unexpected(filled.error());
     }
     // Without what filling it has cost.
     if (Status up = setting.group->RestartWith("snapshot-log-bytes", "65536"); !up) {
-      return tl::unexpected(up.error());
+      return std::unexpected(up.error());
     }
     setting.writer = std::make_unique<RawConnection>(setting.group->port(0), kPatience);
     const auto answer = setting.writer->Ask(GetRequest("/?index=0"), kPatience);
@@ -78,10 +78,10 @@ class WatchersBench {
     setting.bytes = answer->body.size();
     setting.index = state->index.value();
     auto connected = Pollers::Connect(setting.group->port(0), pollers, clock_);
-    if (!connected) return tl::unexpected(connected.error());
+    if (!connected) return std::unexpected(connected.error());
     setting.pollers = std::move(*connected);
     if (Status asked = setting.pollers->Ask(setting.index); !asked) {
-      return tl::unexpected(asked.error());
+      return std::unexpected(asked.error());
     }
     return setting;
   }
@@ -99,7 +99,7 @@ class WatchersBench {
     constexpr unsigned kPollers = 1'000;
     constexpr int kChanges = 50;
     auto setting = Begin(kGroupsFor107KB, kPollers);
-    if (!setting) return tl::unexpected(setting.error());
+    if (!setting) return std::unexpected(setting.error());
     Pollers& pollers = *setting->pollers;
     std::vector<double> delays;
     const double cpu = setting->group->Use(0).cpu_seconds;
@@ -120,7 +120,7 @@ class WatchersBench {
     const double span = Millis(clock_.Now() - began) / 1000;
     std::ranges::sort(delays);
     const auto plain = PlainFanOutMillis(setting->bytes, kPollers, 15, clock_);
-    if (!plain) return tl::unexpected(plain.error());
+    if (!plain) return std::unexpected(plain.error());
     const std::string what = "1,000 pollers, " + std::to_string(setting->bytes / 1000) + " KB";
     report_.Figure(what + ": changes/s", kChanges / span, "/s");
     report_.Figure(what + ": server's processor per change",
@@ -136,7 +136,7 @@ class WatchersBench {
     constexpr unsigned kPollers = 100;
     const int changes = std::max(options_.seconds / 2, 3);
     auto setting = Begin(kGroupsFor5700KB, kPollers);
-    if (!setting) return tl::unexpected(setting.error());
+    if (!setting) return std::unexpected(setting.error());
     setting->group->ForgetPeak(0);
     Pollers& pollers = *setting->pollers;
     std::size_t delivered = 0;
@@ -170,10 +170,10 @@ class WatchersBench {
 
   Status ManyHeld(unsigned count) {
     auto setting = Begin(kGroupsFor107KB, 1);
-    if (!setting) return tl::unexpected(setting.error());
+    if (!setting) return std::unexpected(setting.error());
     const double before = setting->group->Use(0).resident_mb;
     auto held = Pollers::Connect(setting->group->port(0), count, clock_);
-    if (!held) return tl::unexpected(held.error());
+    if (!held) return std::unexpected(held.error());
     if (Status asked = (*held)->Ask(setting->index); !asked) return asked;
     // Answered behind all that was sent before, on each of the server's loops.
     if (Status idle = (*held)->RunUntil(

@@ -121,7 +121,7 @@ class WritesBench {
 
   Status Run() {
     const auto one = MeasureDiskRates(directory_.path(), 1, seconds(2), clock_);
-    if (!one) return tl::unexpected(one.error());
+    if (!one) return std::unexpected(one.error());
     report_.Figure("floor: fdatasync/s, one writer", one->in_place, "/s");
     for (const auto& [connections, log_bytes] : kSnapshotLogBytes) {
       for (const std::string load : {"admin", "groups"}) {
@@ -154,7 +154,7 @@ class WritesBench {
       for (const int groups : sizes) {
         const Case what{load, groups, connections};
         const auto rows = MeasureCase(what);
-        if (!rows) return tl::unexpected(rows.error());
+        if (!rows) return std::unexpected(rows.error());
         if (const double snapshots = SnapshotsIn(*rows);
             connections > 1 && snapshots < kSnapshotsMin) {
           report_.AtLeast(what.name() + ": snapshots in the window", snapshots, kSnapshotsMin, "");
@@ -171,18 +171,18 @@ class WritesBench {
   /// On servers of its own: a load of new groups leaves the next one a state of another size.
   Result<std::vector<Row>> MeasureCase(const Case& what) {
     auto group = LocalGroup::Start(ProgramBeside("influxd-meta"), kServers, {});
-    if (!group) return tl::unexpected(group.error());
+    if (!group) return std::unexpected(group.error());
     Status up = (*group)->Fill(what.groups);
     if (up)
       up = (*group)->RestartWith("snapshot-log-bytes", kSnapshotLogBytes.at(what.connections));
-    if (!up) return tl::unexpected(up.error());
+    if (!up) return std::unexpected(up.error());
     const auto pings = MeasurePings(**group, what.connections);
-    if (!pings) return tl::unexpected(pings.error());
+    if (!pings) return std::unexpected(pings.error());
     NewGroups new_groups(static_cast<std::uint64_t>(what.groups));
     std::vector<Row> rows;
     do {
       const auto disk = MeasureDiskRates(directory_.path(), kServers, seconds(1), clock_);
-      if (!disk) return tl::unexpected(disk.error());
+      if (!disk) return std::unexpected(disk.error());
       HttpLoadPlan plan;
       plan.window = what.connections > 1 ? seconds(options_.seconds) : kRound;
       plan.warm_up = milliseconds(700);
@@ -190,7 +190,7 @@ class WritesBench {
         return what.load == "admin" ? toggles_.Next(n) : new_groups.Next();
       };
       auto row = Measure(**group, what, std::move(plan));
-      if (!row) return tl::unexpected(row.error());
+      if (!row) return std::unexpected(row.error());
       row->floors = Floors{*disk, *pings};
       Print(what, *row);
       rows.push_back(std::move(*row));
@@ -200,7 +200,7 @@ class WritesBench {
 
   Result<double> MeasurePings(LocalGroup& group, unsigned connections) {
     const auto leader = group.Leader();
-    if (!leader) return tl::unexpected(leader.error());
+    if (!leader) return std::unexpected(leader.error());
     static const std::string ping = "GET /ping HTTP/1.1\r\nHost: bench\r\n\r\n";
     HttpLoadPlan plan;
     plan.port = group.port(*leader);
@@ -209,16 +209,16 @@ class WritesBench {
     plan.window = milliseconds(1500);
     plan.request = [](std::uint64_t, std::uint32_t) -> std::string_view { return ping; };
     const auto pings = RunHttpLoad(plan, clock_);
-    if (!pings) return tl::unexpected(pings.error());
+    if (!pings) return std::unexpected(pings.error());
     return pings->per_second;
   }
 
   /// `plan` has the requests, the warm-up and the window.
   Result<Row> Measure(LocalGroup& group, const Case& what, HttpLoadPlan plan) {
     const auto leader = group.Leader();
-    if (!leader) return tl::unexpected(leader.error());
+    if (!leader) return std::unexpected(leader.error());
     const auto before = group.State(*leader);
-    if (!before) return tl::unexpected(before.error());
+    if (!before) return std::unexpected(before.error());
     std::vector<double> cpu(kServers);
     double snapshots = 0;
     const auto sample = [&](double sign) {
@@ -236,9 +236,9 @@ class WritesBench {
     };
     plan.on_end = [&] { sample(1); };
     const auto result = RunHttpLoad(plan, clock_);
-    if (!result) return tl::unexpected(result.error());
+    if (!result) return std::unexpected(result.error());
     if (Status right = Check(group, *leader, *before, what.load, *result); !right) {
-      return tl::unexpected(right.error());
+      return std::unexpected(right.error());
     }
     Row row{*result, 0, 0, snapshots, {}};
     const auto count = static_cast<double>(std::max<std::uint64_t>(result->counted, 1));
@@ -257,7 +257,7 @@ class WritesBench {
   Status Check(LocalGroup& group, std::size_t leader, const model::PublicState& before,
                const std::string& load, const HttpLoadResult& result) {
     const auto after = group.State(leader);
-    if (!after) return tl::unexpected(after.error());
+    if (!after) return std::unexpected(after.error());
     if (result.failures > 0) {
       return Fail(ErrorCode::kUnavailable,
                   std::to_string(result.failures) + " requests were not answered with 200");

@@ -6,8 +6,7 @@
 set(ALMANAC_WARNINGS -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow
     -Wnon-virtual-dtor -Woverloaded-virtual -Wimplicit-fallthrough -Werror)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # std::stable_sort of g++ 12's library calls what that library deprecates; clang blames its caller.
-  list(APPEND ALMANAC_WARNINGS -Wthread-safety -Wno-deprecated-declarations)
+  list(APPEND ALMANAC_WARNINGS -Wthread-safety)
 endif()
 
 # Where several files are compiled as one (CMAKE_UNITY_BUILD; cmake/precompiled.cmake says which builds do without), the
@@ -31,8 +30,7 @@ set(ALMANAC_HOT_LIBRARIES base consensus datanode gateway http http_rope_gzip ht
     sim_guard_switches store tls tsm wire)
 set(ALMANAC_COLD_OPTIONS -O1)
 # -O2 implies these options, and g++ ignores a precompiled header that was made with other machine options.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13
-   AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   list(APPEND ALMANAC_COLD_OPTIONS -munroll-only-small-loops -mvzeroupper)
 endif()
 

@@ -16,15 +16,15 @@ endif()
 option(ALMANAC_PRECOMPILE "Parse common headers of others once" ${precompile})
 
 set(ALMANAC_COMMON_HEADERS <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <cstdint> <deque>
-    <fstream> <functional> <future> <map> <memory> <mutex> <optional> <set> <span> <sstream> <string> <string_view>
-    <thread> <unordered_map> <utility> <variant> <vector> <tl/expected.hpp>)
+    <expected> <fstream> <functional> <future> <map> <memory> <mutex> <optional> <set> <span> <sstream> <string> <string_view>
+    <thread> <unordered_map> <utility> <variant> <vector>)
 
 # almanac_precompile(TARGET like): TARGET takes the headers from `like`, which must be compiled with the same options:
 # almanac_common_headers or almanac_model_headers for libraries, almanac_test_headers or almanac_optimized_test_headers for tests.
 function(almanac_precompile target like)
   if(ALMANAC_PRECOMPILE)
     target_precompile_headers(${target} REUSE_FROM ${like})
-    # Where options differ after all, the compiler says so and parses the headers. From precompiled headers g++ 12
+    # Where options differ after all, the compiler says so and parses the headers. From precompiled headers g++
     # takes strings' code for ours and sees bounds overstepped that are not.
     target_compile_options(${target} PRIVATE -Wno-error=invalid-pch
         -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread -Wno-restrict)

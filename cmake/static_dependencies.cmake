@@ -29,7 +29,6 @@ function(almanac_archive target file)
 endfunction()
 
 add_library(Boost::headers INTERFACE IMPORTED)
-add_library(tl::expected INTERFACE IMPORTED)
 almanac_archive(Boost::json ${unpacked}/libboost_json.a DEPS ${unpacked}/libboost_container.a
   DEFINITIONS BOOST_CONTAINER_DYN_LINK BOOST_CONTAINER_NO_LIB BOOST_JSON_DYN_LINK BOOST_JSON_NO_LIB)
 foreach(name crypt deflate snappy xxhash)

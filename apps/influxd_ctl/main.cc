@@ -251,7 +251,7 @@ int main(int argc, char** argv) {
       .set_echo = ::isatty(STDIN_FILENO) != 0 ? SetEcho : nullptr,
       .version = almanac::apps::kVersion,
       .build = std::string("git: ") + almanac::apps::kBranch + " " + almanac::apps::kCommit +
-               ", build: C++20 " + almanac::apps::kPlatform,
+               ", build: C++23 " + almanac::apps::kPlatform,
       .live_line = live_line,
       .is_out_terminal = is_out_terminal,
       .set_interrupt_text = SetInterruptText,

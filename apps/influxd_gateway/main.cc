@@ -128,18 +128,18 @@ Status Serve(const Flags& flags, const sigset_t& signals) {
   auto options = LoadNodeConfig(flags, files).and_then([&](server::NodeConfig config) {
     return gateway::PrepareGateway(std::move(config), flags.listen, flags.node, clock);
   });
-  if (!options) return tl::unexpected(options.error());
+  if (!options) return std::unexpected(options.error());
   const auto servers = gateway::ParseServerList(flags.meta_servers);
   if (!servers) return Annotate(servers.error(), "-meta-servers or INFLUXD_GATEWAY_META_SERVERS");
   options->default_servers = *servers;
   options->refusal_socket = flags.refusal_socket;
   options->first_start = SystemRandom().Next() >> 1U;
   const auto loop = EventLoop::Create(clock);
-  if (!loop) return tl::unexpected(loop.error());
+  if (!loop) return std::unexpected(loop.error());
   http::ClientOptions to_servers;
   to_servers.tls.insecure = options->config.meta_insecure_tls;
   const auto client = http::Client::Create(clock, to_servers);
-  if (!client) return tl::unexpected(client.error());
+  if (!client) return std::unexpected(client.error());
   gateway::Gateway gateway(*options, **loop, **client, files);
   const auto metrics = ServeMetrics(flags.metrics, **loop, gateway);
   if (!metrics) return Annotate(metrics.error(), "-metrics");

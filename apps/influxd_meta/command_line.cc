@@ -172,7 +172,7 @@ Result<LoadedConfig> LoadConfig(const ServerFlags& flags, const server::Environm
   if (const Status applied =
           server::ApplyEnvironment(environment, &loaded.config, &loaded.warnings);
       !applied) {
-    return tl::unexpected(applied.error());
+    return std::unexpected(applied.error());
   }
   for (const std::string& risk : server::FindRisks(loaded.config)) loaded.warnings.push_back(risk);
   if (!flags.profile.empty()) {

@@ -34,11 +34,11 @@ Result<wire::Backup> ReadSource(ImportSource source, const ImportFlags& flags,
                                 const OfflineEnvironment& environment) {
   if (flags.is_forced && !flags.is_dry_run) {
     auto state = source.Read();
-    if (!state) return tl::unexpected(state.error());
+    if (!state) return std::unexpected(state.error());
     return source.WithExtras(std::move(*state));
   }
   auto reading = flags.is_dry_run ? source.Preview() : source.ReadFinal();
-  if (!reading) return tl::unexpected(reading.error());
+  if (!reading) return std::unexpected(reading.error());
   if (!reading->advice.empty()) environment.caller.Tell(reading->advice);
   return source.WithExtras(std::move(reading->state));
 }
@@ -56,12 +56,12 @@ Result<wire::Backup> ReadFromServer(const ImportFlags& flags, const server::Meta
   if (uses_tls) {
     auto ca_file =
         RereadablePath(flags.ca_file.empty() ? meta.https_ca_certificate : flags.ca_file);
-    if (!ca_file) return tl::unexpected(ca_file.error());
+    if (!ca_file) return std::unexpected(ca_file.error());
     options.tls.insecure = flags.skips_verification || meta.https_insecure_tls;
     options.tls.ca_file = std::move(*ca_file);
   }
   const auto client = http::Client::Create(environment.clock, options);
-  if (!client) return tl::unexpected(client.error());
+  if (!client) return std::unexpected(client.error());
   SourceOptions source{flags.from, uses_tls,
                        SourceAuthorization(flags, *credential, environment.clock)};
   return ReadSource(ImportSource(std::move(source), **client, environment.clock), flags,
@@ -90,7 +90,7 @@ Status CheckWritable(const std::string& meta_directory, const OfflineEnvironment
 
 /// The checks that the server makes on its configuration when it starts.
 Status CheckServerCanStart(const server::Config& config, const Clock& clock) {
-  if (const auto tls = LoadTls(config, clock); !tls) return tl::unexpected(tls.error());
+  if (const auto tls = LoadTls(config, clock); !tls) return std::unexpected(tls.error());
   return server::CheckExposure(config);
 }
 
@@ -112,7 +112,7 @@ Result<wire::Backup> PrepareImport(const ImportFlags& flags, const server::Confi
   if (checked) checked = CheckWritable(target.meta_directory, environment);
   // A real import may lack variables that the service manager gives to the server.
   if (checked && flags.is_dry_run) checked = CheckServerCanStart(config, environment.clock);
-  if (!checked) return tl::unexpected(checked.error());
+  if (!checked) return std::unexpected(checked.error());
   return flags.from.empty() ? ReadBackupFile(environment.files, flags.file)
                             : ReadFromServer(flags, config.meta, environment);
 }

@@ -320,7 +320,7 @@ int main(int argc, char** argv) {
     case apps::ServerCommand::kRecover:
       return RunRecover(*flags);
     case apps::ServerCommand::kVersion:
-      std::printf("InfluxDB Meta v%s (git: %s %s, build: C++20 %s)\n", apps::kVersion,
+      std::printf("InfluxDB Meta v%s (git: %s %s, build: C++23 %s)\n", apps::kVersion,
                   apps::kBranch, apps::kCommit, apps::kPlatform);
       return 0;
     case apps::ServerCommand::kManual:

@@ -44,7 +44,7 @@ unsafe fn create(
 
 // ---------------------------------------------------------------- Life
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_create(
     config: *const EngConfig,
     hard_state: *const EngHardState,
@@ -63,7 +63,7 @@ pub unsafe extern "C" fn eng_create(
     engine
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_free(e: *mut Engine) {
     if !e.is_null() {
         drop(Box::from_raw(e));
@@ -72,31 +72,31 @@ pub unsafe extern "C" fn eng_free(e: *mut Engine) {
 
 // ---------------------------------------------------------------- Input
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_tick(e: *mut Engine) {
     if let Some(engine) = e.as_mut() {
         engine.tick();
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_step(e: *mut Engine, message: EngBytes) -> i32 {
     code_of(|| engine(e)?.step(message.get()?))
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_tell_commit(e: *mut Engine) {
     if let Some(engine) = e.as_mut() {
         engine.tell_commit();
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_campaign(e: *mut Engine) -> i32 {
     code_of(|| engine(e)?.campaign())
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_propose(
     e: *mut Engine,
     batch: *const EngBytes,
@@ -114,7 +114,7 @@ pub unsafe extern "C" fn eng_propose(
     })
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_propose_conf(
     e: *mut Engine,
     changes: *const EngChange,
@@ -130,7 +130,7 @@ pub unsafe extern "C" fn eng_propose_conf(
     })
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_apply_conf(e: *mut Engine, entry_type: u32, data: EngBytes, conf: *mut EngConf) -> i32 {
     code_of(|| {
         let (engine, conf) = (engine(e)?, out(conf)?);
@@ -141,31 +141,31 @@ pub unsafe extern "C" fn eng_apply_conf(e: *mut Engine, entry_type: u32, data: E
     })
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_read_index(e: *mut Engine, context: EngBytes) -> i32 {
     code_of(|| engine(e)?.read_index(context.get()?))
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_transfer(e: *mut Engine, to: u64) -> i32 {
     code_of(|| engine(e)?.transfer(to))
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_report_unreachable(e: *mut Engine, peer: u64) {
     if let Some(engine) = e.as_mut() {
         engine.report_unreachable(peer);
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_report_gone(e: *mut Engine, peer: u64, delay_ticks: u32) {
     if let Some(engine) = e.as_mut() {
         engine.report_gone(peer, delay_ticks);
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_report_snapshot(e: *mut Engine, peer: u64, ok: i32) {
     if let Some(engine) = e.as_mut() {
         engine.report_snapshot(peer, ok != 0);
@@ -174,12 +174,12 @@ pub unsafe extern "C" fn eng_report_snapshot(e: *mut Engine, peer: u64, ok: i32)
 
 // ---------------------------------------------------------------- Output and its completion
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_has_ready(e: *const Engine) -> i32 {
     e.as_ref().map_or(0, |engine| i32::from(engine.has_ready()))
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_ready(e: *mut Engine, ready: *mut EngReady) -> i32 {
     let (Ok(engine), Ok(ready)) = (engine(e), out(ready)) else { return 0 };
     match engine.ready() {
@@ -191,45 +191,45 @@ pub unsafe extern "C" fn eng_ready(e: *mut Engine, ready: *mut EngReady) -> i32 
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_ready_free(handle: *mut c_void) {
     if !handle.is_null() {
         drop(Box::from_raw(handle as *mut Held));
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_on_persisted(e: *mut Engine, number: u64) -> i32 {
     code_of(|| engine(e)?.on_persisted(number))
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_advance_apply(e: *mut Engine, applied: u64) -> i32 {
     code_of(|| engine(e)?.advance_apply(applied))
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_compact(e: *mut Engine, durable: *const EngSnapshot, to: u64) -> i32 {
     code_of(|| engine(e)?.compact(snapshot_from(durable.as_ref().ok_or(Code::Invalid)?)?, to))
 }
 
 // ---------------------------------------------------------------- Looking
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_status(e: *const Engine, status: *mut EngStatus) {
     if let (Some(engine), Ok(status)) = (e.as_ref(), out(status)) {
         status.write(engine.status());
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_conf(e: *const Engine, conf: *mut EngConf) {
     if let (Some(engine), Ok(conf)) = (e.as_ref(), out(conf)) {
         conf.write(EngConf::of(engine.conf()));
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_peers(e: *mut Engine, peers: *mut *const EngPeer) -> usize {
     let (Ok(engine), Ok(peers)) = (engine(e), out(peers)) else { return 0 };
     let list = engine.peers();
@@ -237,7 +237,7 @@ pub unsafe extern "C" fn eng_peers(e: *mut Engine, peers: *mut *const EngPeer) -
     list.len()
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_msg_peek(message: EngBytes, peek: *mut EngPeek) -> i32 {
     code_of(|| {
         let peek = out(peek)?;

@@ -9,7 +9,7 @@ use raft::eraftpb::{Message, MessageType};
 
 /// # Safety
 /// As for every function of `ffi`.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn eng_test_step_raw(
     e: *mut Engine,
     kind: u32,

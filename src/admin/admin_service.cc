@@ -278,7 +278,7 @@ AdminService::~AdminService() { Stop(Deadline{}); }
 Result<std::unique_ptr<AdminService>> AdminService::Listen(AdminOptions options,
                                                            const Clock& clock) {
   auto client = http::Client::Create(clock, options.calls);
-  if (!client) return tl::unexpected(client.error());
+  if (!client) return std::unexpected(client.error());
   auto parts = std::make_unique<Parts>(std::move(options), std::move(*client), clock);
   http::ServerOptions server = parts->options.server;
   server.threads = 1;
@@ -287,7 +287,7 @@ Result<std::unique_ptr<AdminService>> AdminService::Listen(AdminOptions options,
   Parts& target = *parts;
   auto listening = http::Server::Listen(
       server, clock, [&target](const ExchangePtr& exchange) { target.Handle(exchange); });
-  if (!listening) return tl::unexpected(listening.error());
+  if (!listening) return std::unexpected(listening.error());
   parts->server = std::move(*listening);
   return std::unique_ptr<AdminService>(new AdminService(std::move(parts)));
 }

@@ -104,7 +104,7 @@ void ConsoleGateway::Forward(const std::shared_ptr<http::Exchange>& exchange,
     request.method = "POST";
     request.url = meta_url + "/rebalance?dry-run=true";
     request.deadline = clock.Now() + kPreviewTimeout;
-  } else if (std::ranges::find(kViews, view) != kViews.end()) {
+  } else if (std::ranges::contains(kViews, view)) {
     request.url = meta_url + "/" + view + "?" + asked.raw_query;
     request.deadline = clock.Now() + kViewTimeout;
   } else {

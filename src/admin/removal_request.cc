@@ -44,7 +44,7 @@ Result<RemovalRequest> ParseRemovalRequest(const http::Request& request) {
   RemovalRequest out;
   if (!request.body.empty() && !HasFormBody(request)) {
     if (const Status read = ReadJson(request.body, &out); !read) {
-      return tl::unexpected(read.error());
+      return std::unexpected(read.error());
     }
   }
   const http::Form form = http::ParseForm(request);
@@ -52,7 +52,7 @@ Result<RemovalRequest> ParseRemovalRequest(const http::Request& request) {
   if (const auto force = form.Get("force")) out.force = *force == "true";
   if (out.address.empty()) return Fail(ErrorCode::kInvalid, "metahttp is required");
   if (const auto parsed = http::ParseHostPort(out.address); !parsed) {
-    return tl::unexpected(parsed.error());
+    return std::unexpected(parsed.error());
   }
   return out;
 }

@@ -30,7 +30,7 @@ class Removal {
   Removal(const RemovalRequest& request, const RemovalEnvironment& environment)
       : request_(request), environment_(environment) {}
 
-  [[nodiscard]] tl::expected<Removed, RemovalError> Run() {
+  [[nodiscard]] std::expected<Removed, RemovalError> Run() {
     bool is_alive = true;
     if (const Status pinged = Ping(); !pinged) {
       if (!request_.force) {
@@ -42,7 +42,7 @@ class Removal {
     } else {
       removed_.steps.emplace_back("answers");
     }
-    if (auto out = TakeOut(); !out) return tl::unexpected(std::move(out.error()));
+    if (auto out = TakeOut(); !out) return std::unexpected(std::move(out.error()));
     if (!is_alive) {
       removed_.warnings.push_back(
           "the files of " + request_.address +
@@ -62,10 +62,10 @@ class Removal {
   }
 
  private:
-  [[nodiscard]] static tl::unexpected<RemovalError> Refuse(
+  [[nodiscard]] static std::unexpected<RemovalError> Refuse(
       int status, std::string message, std::string cause,
       http::ErrorKind kind = http::ErrorKind::kOther) {
-    return tl::unexpected(RemovalError{status, std::move(message), std::move(cause), kind});
+    return std::unexpected(RemovalError{status, std::move(message), std::move(cause), kind});
   }
 
   [[nodiscard]] Result<http::ClientResponse> Ask(std::string_view path, bool with_credential,
@@ -86,7 +86,7 @@ class Removal {
   /// Somebody answers there, and it is nobody of another cluster.
   [[nodiscard]] Status Ping() {
     const auto answer = Ask("/ping", false, environment_.clock.Now() + kPingTimeout);
-    if (!answer) return tl::unexpected(answer.error());
+    if (!answer) return std::unexpected(answer.error());
     if (answer->status / 100 != 2) {
       return Fail(ErrorCode::kUnavailable, request_.address + " responded to /ping with " +
                                                http::StatusText(answer->status));
@@ -101,7 +101,7 @@ class Removal {
   }
 
   /// Out of the Raft group and of the metadata.
-  [[nodiscard]] tl::expected<void, RemovalError> TakeOut() {
+  [[nodiscard]] std::expected<void, RemovalError> TakeOut() {
     MetaClient& client = environment_.metadata;
     const auto latest = client.ReadConsistent(kLookUpTimeout);
     // Asked to remove all the same, servers without a quorum may leave open whether they did.
@@ -134,7 +134,7 @@ class Removal {
     return client.DeleteMetaNode(id, kRemoveTimeout);
   }
 
-  [[nodiscard]] tl::unexpected<RemovalError> Unknown() const {
+  [[nodiscard]] std::unexpected<RemovalError> Unknown() const {
     return Refuse(404, "Meta node " + request_.address + " does not exist in cluster", "");
   }
 
@@ -142,7 +142,7 @@ class Removal {
     return error.code == ClientErrorCode::kUnavailable || error.code == ClientErrorCode::kTimeout;
   }
 
-  [[nodiscard]] tl::unexpected<RemovalError> NothingDone(const ClientError& error) const {
+  [[nodiscard]] std::unexpected<RemovalError> NothingDone(const ClientError& error) const {
     return Refuse(503,
                   request_.address +
                       " was not removed: no leader could be reached, and nothing has changed; "
@@ -151,7 +151,7 @@ class Removal {
                   error.message, http::ErrorKind::kNotDone);
   }
 
-  [[nodiscard]] tl::unexpected<RemovalError> Explain(const ClientError& error) const {
+  [[nodiscard]] std::unexpected<RemovalError> Explain(const ClientError& error) const {
     switch (error.code) {
       case ClientErrorCode::kNotFound:
         return Unknown();
@@ -195,7 +195,7 @@ class Removal {
       // Not yet sure that it is out, not open yet, or going by itself; anything else is final.
       if (!is_refused && answer->status != 409 && answer->status != 503) break;
     } while (environment_.clock.Now() < deadline && environment_.pause(kWipePause));
-    return tl::unexpected(last);
+    return std::unexpected(last);
   }
 
   [[nodiscard]] bool BelongsToNobody(Deadline deadline) {
@@ -212,8 +212,8 @@ class Removal {
 
 }  // namespace
 
-tl::expected<Removed, RemovalError> RemoveMetaNode(const RemovalRequest& request,
-                                                   const RemovalEnvironment& environment) {
+std::expected<Removed, RemovalError> RemoveMetaNode(const RemovalRequest& request,
+                                                    const RemovalEnvironment& environment) {
   return Removal(request, environment).Run();
 }
 

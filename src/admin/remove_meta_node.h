@@ -48,7 +48,7 @@ struct RemovalEnvironment {
 /// The ping carries no credential, for nobody knows yet who answers; the wipe carries the cluster's
 /// token if the group itself named the node as a member; the metadata's list can be written by
 /// others. A removal that fails changes nothing, unless its text says so.
-[[nodiscard]] tl::expected<Removed, RemovalError> RemoveMetaNode(
+[[nodiscard]] std::expected<Removed, RemovalError> RemoveMetaNode(
     const RemovalRequest& request, const RemovalEnvironment& environment);
 
 }  // namespace almanac::admin

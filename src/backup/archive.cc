@@ -40,7 +40,7 @@ class GzipSource final : public tsm::Source {
 
   Result<std::size_t> Read(std::span<char> out) override {
     while (plain_.empty()) {
-      if (Status filled = Fill(); !filled) return tl::unexpected(filled.error());
+      if (Status filled = Fill(); !filled) return std::unexpected(filled.error());
       if (unread_.empty() && !is_inside_member_) return 0;
       if (unread_.empty()) return Fail(ErrorCode::kCorrupt, "the archive is truncated");
       if (!is_inside_member_ && InflateWholeMember()) continue;
@@ -58,7 +58,7 @@ class GzipSource final : public tsm::Source {
     std::string rest(4096, '\0');
     for (std::size_t total = 0; total <= kTrailingBytesMax;) {
       const Result<std::size_t> size = Read(rest);
-      if (!size) return tl::unexpected(size.error());
+      if (!size) return std::unexpected(size.error());
       if (*size == 0) return hash_.Finish();
       if (rest.find_first_not_of('\0') < *size) break;
       total += *size;
@@ -75,7 +75,7 @@ class GzipSource final : public tsm::Source {
     std::memmove(buffer.data(), unread_.data(), size);
     while (size < buffer.size() && !has_input_ended_) {
       const Result<std::size_t> read = packed_.Read(buffer.subspan(size));
-      if (!read) return tl::unexpected(read.error());
+      if (!read) return std::unexpected(read.error());
       hash_.Add({buffer.data() + size, *read});
       size += *read;
       has_input_ended_ = *read == 0;
@@ -133,8 +133,8 @@ bool IsWholeGzip(std::string_view bytes) {
 
 /// Adds the archive's path to `error`. If the file's start shows that a copy has converted it, as a
 /// transfer in text mode does, the error says that instead of reporting damage.
-tl::unexpected<Error> ArchiveError(Store& store, const std::string& name, Error error) {
-  if (IsStoreFailure(error)) return tl::unexpected(std::move(error));
+std::unexpected<Error> ArchiveError(Store& store, const std::string& name, Error error) {
+  if (IsStoreFailure(error)) return std::unexpected(std::move(error));
   std::string start;
   if (const auto file = store.Open(name)) {
     start.resize(std::min<std::uint64_t>((*file)->size(), kMemberBytes));
@@ -155,7 +155,7 @@ Status ReadArchive(tsm::Source& gzip, const ArchiveEntry& entry, const ShardFile
   const std::string shard_path = ShardPath(entry.database, entry.policy, entry.shard);
   if (Status read = ReadShardFiles(tar, shard_path, options, visit, newer); !read) return read;
   const Result<std::string> sha256 = tar.Finish();
-  if (!sha256) return tl::unexpected(sha256.error());
+  if (!sha256) return std::unexpected(sha256.error());
   if (!entry.sha256.empty() && *sha256 != entry.sha256) {
     return Fail(ErrorCode::kCorrupt, "the archive's SHA-256 differs from the manifest's");
   }
@@ -165,7 +165,7 @@ Status ReadArchive(tsm::Source& gzip, const ArchiveEntry& entry, const ShardFile
 Status ReadArchive(Store& store, const ArchiveEntry& entry, const ShardFileOptions& options,
                    const FileVisitor& visit, NewerArchives* newer) {
   const Result<std::unique_ptr<StoreReader>> file = store.Open(entry.file_name);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   Status visited;
   const auto remember = [&](const tsm::FileName& name, std::uint64_t size, tsm::Source& content) {
     visited = visit(name, size, content);
@@ -193,7 +193,7 @@ Status ReadArchives(Store& store, const ShardArchives& archives, const ShardFile
 
 Status CheckArchiveChecksum(Store& store, const ArchiveEntry& entry) {
   const Result<std::unique_ptr<StoreReader>> file = store.Open(entry.file_name);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   Sha256 hash;
   const Status read = tsm::Copy(**file, (*file)->size(), [&](std::string_view bytes) {
     hash.Add(bytes);

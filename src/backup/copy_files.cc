@@ -79,7 +79,7 @@ ChosenCopies ChooseCopies(const datanode::Client& client, datanode::Witness& wit
 tsm::FunctionSource WithReadCallback(tsm::Source& source, const BytesReadCallback& on_read) {
   return tsm::FunctionSource([&source, &on_read](std::span<char> out) {
     return source.Read(out).and_then(
-        [&](std::size_t read) { return on_read(read).map([read] { return read; }); });
+        [&](std::size_t read) { return on_read(read).transform([read] { return read; }); });
   });
 }
 
@@ -90,7 +90,7 @@ Status ReadCopyFiles(const datanode::Client& client, datanode::Witness& witness,
   const auto stream = witness.EnsureSafeToFlush(client, copy.address, id).and_then([&] {
     return datanode::ShardStream::Open(client, copy.address, copy.shard, {.confirms_end = false});
   });
-  if (!stream) return tl::unexpected(stream.error());
+  if (!stream) return std::unexpected(stream.error());
   datanode::StreamToConfirm received{.since = datanode::kThisIncarnation};
   // A compaction can replace the files of a hot copy during a long stream.
   if (!copy.is_cold && copy.bytes > options.memory_bytes_max) {
@@ -99,7 +99,7 @@ Status ReadCopyFiles(const datanode::Client& client, datanode::Witness& witness,
   tsm::FunctionSource counted = WithReadCallback(**stream, on_read);
   while (true) {
     const Result<std::optional<datanode::ShardFile>> next = (*stream)->Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     const std::optional<datanode::ShardFile>& file = *next;
     if (!file) break;
     Status added =

@@ -33,7 +33,7 @@ Status CompleteShardNames(Store& store, Manifest* manifest) {
   const auto saved = ReadMetaFile(store, manifest->meta).and_then([&](auto&& bytes) {
     return wire::DecodePortableBackup(bytes, meta);
   });
-  if (!saved) return tl::unexpected(saved.error());
+  if (!saved) return std::unexpected(saved.error());
   const std::map<ShardId, SavedShard> shards = SavedShardsOf(saved->state);
   for (ArchiveEntry& entry : manifest->files) {
     if (!is_unnamed(entry)) continue;
@@ -114,10 +114,10 @@ Error ExplainMissingManifests(const StoredFiles& files, Store& store) {
 Result<Manifest> ReadManifest(Store& store, const std::string& name) {
   const std::string path = store.PathOf(name);
   const Result<std::unique_ptr<StoreReader>> file = store.Open(name);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   Result<Manifest> manifest = ParseManifest(**file, (*file)->size(), name);
   const Status named =
-      manifest ? CompleteShardNames(store, &*manifest) : tl::unexpected(manifest.error());
+      manifest ? CompleteShardNames(store, &*manifest) : std::unexpected(manifest.error());
   if (!named) return Annotate(named.error(), path);
   return manifest;
 }

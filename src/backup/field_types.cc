@@ -42,12 +42,12 @@ std::optional<tsm::ValueType> ParseTypeName(std::string_view name) {
 Status ForEachKey(const SpooledFile& file,
                   const std::function<void(const tsm::IndexReader&)>& visit) {
   const Result<std::uint64_t> offset = file.ReadIndexOffset(0, file.size());
-  if (!offset) return tl::unexpected(offset.error());
+  if (!offset) return std::unexpected(offset.error());
   const std::unique_ptr<tsm::Source> bytes = file.ReadFrom(*offset);
   tsm::IndexReader index(tsm::SectionReader(*bytes, file.size() - *offset), *offset);
   while (true) {
     const Result<bool> has_key = index.Next();
-    if (!has_key) return tl::unexpected(has_key.error());
+    if (!has_key) return std::unexpected(has_key.error());
     if (!*has_key) return {};
     visit(index);
   }
@@ -71,7 +71,7 @@ Result<std::set<tsm::ValueType>> FieldTypes::Add(const SpooledFile& file) {
     field->second.conflicting.insert(type);
     conflicting.insert(type);
   };
-  return ForEachKey(file, add).map([&] { return conflicting; });
+  return ForEachKey(file, add).transform([&] { return conflicting; });
 }
 
 bool FieldTypes::HasConflictingType(std::string_view key, tsm::ValueType type) const {

@@ -21,7 +21,7 @@ Status VisitManifests(Store& store, const std::vector<std::string>& names,
                       const std::function<bool(const Manifest&)>& is_last) {
   for (std::size_t left = names.size(); left > 0; --left) {
     const Result<Manifest> manifest = ReadManifest(store, names[left - 1]);
-    if (!manifest && IsStoreFailure(manifest.error())) return tl::unexpected(manifest.error());
+    if (!manifest && IsStoreFailure(manifest.error())) return std::unexpected(manifest.error());
     if (manifest && is_last(*manifest)) break;
   }
   return {};
@@ -63,7 +63,7 @@ Result<ShardsByBackup> FindEarlierPoints(Store& store, const std::vector<std::st
   for (const auto& [shard, candidate] : candidates) {
     if (!candidate.backup.empty()) found[candidate.backup].insert(shard);
   }
-  return searched.map([&] { return found; });
+  return searched.transform([&] { return found; });
 }
 
 Result<ShardsByBackup> FindBackupsWithoutDoubt(Store& store, const std::vector<std::string>& names,
@@ -87,7 +87,7 @@ Result<ShardsByBackup> FindBackupsWithoutDoubt(Store& store, const std::vector<s
     std::erase_if(shards, [&](ShardId shard) { return examine(manifest, shard); });
     return shards.empty();
   });
-  return searched.map([&] { return found; });
+  return searched.transform([&] { return found; });
 }
 
 }  // namespace almanac::backup

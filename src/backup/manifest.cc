@@ -86,7 +86,7 @@ const ArchiveEntry* FindArchive(const Manifest& manifest, ShardId shard) {
 
 bool WasLost(const Manifest& manifest, ShardId shard) {
   const auto found = manifest.doubts.find(shard);
-  return found != manifest.doubts.end() && std::ranges::count(found->second, kLostShardDoubt) > 0;
+  return found != manifest.doubts.end() && std::ranges::contains(found->second, kLostShardDoubt);
 }
 
 std::string DescribeUnseenQueues(const Manifest& manifest) {

@@ -191,10 +191,10 @@ class ManifestParser {
 
   Result<Manifest> Finish() {
     const Result<json::value> root = ParseManifestPiece(splitter_.rest());
-    if (!root) return tl::unexpected(root.error());
+    if (!root) return std::unexpected(root.error());
     ReadManifestHead(*root, fields_, &manifest_);
     const std::string checksum = fields_.Text(*root, "checksum");
-    if (Status valid = CheckFields(); !valid) return tl::unexpected(valid.error());
+    if (Status valid = CheckFields(); !valid) return std::unexpected(valid.error());
     const bool needs_checksum =
         manifest_.is_almanacs() || !manifest_.meta.sha256.empty() || !checksum.empty();
     if (needs_checksum && (!manifest_.is_almanacs() || checksum != splitter_.FinishChecksum())) {
@@ -214,7 +214,7 @@ class ManifestParser {
   /// Explains why a manifest is unreadable, if its start shows another format.
   [[nodiscard]] Error Explain(Error error) const {
     const std::string& start = splitter_.rest();
-    if (start.find("\"kv\"") == std::string::npos || start.find(".bolt") == std::string::npos) {
+    if (!start.contains("\"kv\"") || !start.contains(".bolt")) {
       return error;
     }
     return {ErrorCode::kInvalid,
@@ -232,7 +232,7 @@ class ManifestParser {
 
   Status AddElement(std::string_view list, std::string_view text) {
     const Result<json::value> object = ParseManifestPiece(text);
-    if (!object) return tl::unexpected(object.error());
+    if (!object) return std::unexpected(object.error());
     used_ += list == "files" ? AddArchive(*object) : AddDoubt(*object);
     if (used_ <= budget_) return CheckFields();
     return Fail(ErrorCode::kCorrupt,
@@ -308,7 +308,7 @@ Result<Manifest> ParseManifest(tsm::Source& text, std::uint64_t size, std::strin
   ManifestParser parser(size);
   Result<Manifest> manifest =
       FeedManifest(text, size, parser).and_then([&] { return parser.Finish(); });
-  if (!manifest) return tl::unexpected(parser.Explain(manifest.error()));
+  if (!manifest) return std::unexpected(parser.Explain(manifest.error()));
   manifest->name = std::move(name);
   return manifest;
 }

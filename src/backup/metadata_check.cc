@@ -26,7 +26,7 @@ constexpr std::chrono::seconds kDropCommitLag{1};
 Status RemoveCopyOfDropped(const datanode::Client& client, const std::string& address,
                            const datanode::ShardPath& path) {
   const Result<bool> is_whole = datanode::StreamsShard(client, address, path.id);
-  if (!is_whole) return tl::unexpected(is_whole.error());
+  if (!is_whole) return std::unexpected(is_whole.error());
   if (*is_whole) return client.EnsureRemoved(address, path.id);
   const datanode::ShardPath spare{path.database, path.policy, ShardId()};  // No shard has the id 0.
   if (Status created = client.CreateShard(address, spare); !created) return created;
@@ -49,7 +49,7 @@ class FinalMetadataCheck {
       status = AwaitDrops();
       if (status) RemoveCreatedCopiesOfDropped();
     }
-    if (!status) return tl::unexpected(status.error());
+    if (!status) return std::unexpected(status.error());
     // A move may have taken points to a node that this run did not read.
     for (ShardWork& shard : shards_) {
       if (!moved_.contains(shard.path.id)) continue;
@@ -62,7 +62,7 @@ class FinalMetadataCheck {
  private:
   Status Refresh() {
     const Result<model::PublicState> state = env_.read_metadata();
-    if (!state) return tl::unexpected(state.error());
+    if (!state) return std::unexpected(state.error());
     state_ = *state;
     std::map<ShardId, std::vector<NodeId>> owners;
     for (ShardWork& shard : SelectShards(*state, env_.selection)) {

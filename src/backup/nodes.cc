@@ -188,7 +188,7 @@ Status Nodes::Call(NodeId node, const std::function<Status(const std::string&)>&
   {
     const std::lock_guard lock(mutex_);
     if (const auto down = down_.find(node); down != down_.end()) {
-      return tl::unexpected(down->second);
+      return std::unexpected(down->second);
     }
   }
   Status status = call(AddressOf(node));
@@ -234,7 +234,7 @@ Status Nodes::EnsureSafeToFlush(const std::string& address, ShardId shard) {
 Status Nodes::Flush(const std::string& address, ShardId shard) {
   return EnsureSafeToFlush(address, shard)
       .and_then([&] { return datanode::StreamsShard(client_, address, shard); })
-      .map([](bool) {});
+      .transform([](bool) {});
 }
 
 Result<std::unique_ptr<datanode::ShardStream>> Nodes::Open(const std::string& address,

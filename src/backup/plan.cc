@@ -166,7 +166,7 @@ bool LacksCopy(const Listings& listings, const ShardWork& shard) {
     if (found == listings.end() || !found->second.failure.empty()) return false;
     if (found->second.broken.contains(shard.path.id)) return true;
     return !found->second.copies.contains(shard.path.id) &&
-           std::ranges::find(shard.unlisted, owner) == shard.unlisted.end();
+           !std::ranges::contains(shard.unlisted, owner);
   });
 }
 

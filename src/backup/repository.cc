@@ -90,7 +90,7 @@ Result<std::optional<Manifest>> ReadPrevious(const StoredFiles& files, Store& st
   const std::vector<std::string> names = ManifestsAmong(files, store);
   if (names.empty()) return std::nullopt;
   Result<Manifest> newest = ReadOwnManifest(store, names.back());
-  if (!newest) return tl::unexpected(newest.error());
+  if (!newest) return std::unexpected(newest.error());
   const auto refuse = [&](const std::string& cause) {
     return Fail(ErrorCode::kPrecondition,
                 store.PathOf(names.back()) + " " + cause + "; use another directory");
@@ -111,7 +111,7 @@ Status AddPresentArchives(const StoredFiles& files, Store& store, const Manifest
     if (!IsPresent(files, store, entry)) continue;
     // An archive that has set values aside is never reused, so only the main file matters.
     const Result<bool> is_cold = store.IsCold(*FindStoredFile(files, entry.file_name));
-    if (!is_cold) return tl::unexpected(is_cold.error());
+    if (!is_cold) return std::unexpected(is_cold.error());
     // An empty shard without a copy raises no doubt, so its cold archive would stay unnoticed.
     if (*is_cold && entry.tsm_bytes == 0) continue;
     if (*is_cold) entry.copies.clear();
@@ -121,7 +121,7 @@ Status AddPresentArchives(const StoredFiles& files, Store& store, const Manifest
 }
 
 Result<std::unique_ptr<Repository>> Repository::Lock(std::shared_ptr<Store> store) {
-  if (Status locked = store->Lock(); !locked) return tl::unexpected(locked.error());
+  if (Status locked = store->Lock(); !locked) return std::unexpected(locked.error());
   return std::unique_ptr<Repository>(new Repository(std::move(store)));
 }
 
@@ -153,7 +153,7 @@ Status Repository::SweepJournal(const std::set<std::string>& needed) {
     runs[StampOf(record.meta.file_name)][record.meta.sha256] = record.meta;
   }
   const Result<StoredFiles> entries = store_->List();
-  if (!entries) return tl::unexpected(entries.error());
+  if (!entries) return std::unexpected(entries.error());
   for (const StoredFile& entry : *entries) {
     const auto run = runs.find(StampOf(entry.name));
     if (run == runs.end() || needed.contains(entry.name)) continue;
@@ -174,8 +174,7 @@ Status Repository::SweepJournal(const std::set<std::string>& needed) {
 }
 
 Status Repository::CloseJournal(const Manifest& newest) {
-  const bool has_newest =
-      std::ranges::find(records_, newest.meta, &Manifest::meta) != records_.end();
+  const bool has_newest = std::ranges::contains(records_, newest.meta, &Manifest::meta);
   // A copy of the files can have kept an outdated journal. Finished backups may need the archives
   // of its runs, so it is deleted without a sweep.
   const bool is_outdated =
@@ -195,12 +194,12 @@ Status Repository::CloseJournal(const Manifest& newest) {
 Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
                          std::string_view meta_file, std::uint64_t metadata_bytes, WallTime now) {
   const Result<StoredFiles> files = store_->List();
-  if (!files) return tl::unexpected(files.error());
+  if (!files) return std::unexpected(files.error());
   auto read = ReadPrevious(*files, *store_, cluster_id, selection);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   Manifest newest = std::move(*read).value_or(Manifest());
   Result<std::string> lines = ReadJournal();
-  if (!lines) return tl::unexpected(lines.error());
+  if (!lines) return std::unexpected(lines.error());
   if (Status closed = CloseJournal(newest); !closed) return closed;
   if (records_.empty()) lines->clear();
   std::set<std::string> needed;
@@ -223,13 +222,13 @@ Status Repository::Begin(std::uint64_t cluster_id, const Selection& selection,
   for (const auto& [shard, entry] : resumed_) AddNamesOf(entry, &needed);
   const Result<std::string> stamp =
       SweepJournal(needed).and_then([&] { return FreeStamp(*files, *store_, now); });
-  if (!stamp) return tl::unexpected(stamp.error());
+  if (!stamp) return std::unexpected(stamp.error());
   stamp_ = *stamp;
   head_.name = stamp_ + std::string(kManifestEnding);
   head_.cluster_id = cluster_id;
   head_.selection = selection;
   auto journal = store_->OpenJournal(std::move(*lines));
-  if (!journal) return tl::unexpected(journal.error());
+  if (!journal) return std::unexpected(journal.error());
   journal_ = std::move(*journal);
   return ReplaceMeta(meta_file, metadata_bytes);
 }
@@ -254,10 +253,10 @@ Status Repository::WriteArchive(
   ShardWriter writer(*store_, std::move(stem),
                      {entry->database, entry->policy, entry->shard, "", 0, entry->copied_at});
   const Result<datanode::StreamConfirmation> confirmation = fill(writer);
-  if (!confirmation) return tl::unexpected(confirmation.error());
+  if (!confirmation) return std::unexpected(confirmation.error());
   CHECK(!confirmation->is_contradicted());
   Result<ArchiveEntry> written = writer.Finish();
-  if (!written) return tl::unexpected(written.error());
+  if (!written) return std::unexpected(written.error());
   {
     const std::lock_guard lock(mutex_);
     ++written_[entry->shard];
@@ -293,7 +292,7 @@ Status Repository::Commit(Manifest* manifest) {
 
 Result<Pruned> Repository::Prune(std::size_t count) {
   const Result<StoredFiles> entries = store_->List();
-  if (!entries) return tl::unexpected(entries.error());
+  if (!entries) return std::unexpected(entries.error());
   const std::vector<std::string> names = ManifestsAmong(*entries, *store_);
   Pruned pruned;
   std::set<std::string> needed;
@@ -305,7 +304,7 @@ Result<Pruned> Repository::Prune(std::size_t count) {
     const bool is_leftover = entry->name == StampOf(entry->name) + std::string(kPrunedEnding);
     if (!is_leftover && !std::ranges::binary_search(names, entry->name)) continue;
     const Result<Manifest> manifest = ReadOwnManifest(*store_, entry->name);
-    if (!manifest) return tl::unexpected(manifest.error());
+    if (!manifest) return std::unexpected(manifest.error());
     bool is_kept = false;
     if (is_leftover) {
       leftovers.push_back(entry->name);
@@ -351,7 +350,7 @@ Result<Pruned> Repository::Prune(std::size_t count) {
   for (const std::string& name : leftovers) {
     if (status) status = store_->Remove(name);
   }
-  return status.map([&] { return pruned; });
+  return status.transform([&] { return pruned; });
 }
 
 }  // namespace almanac::backup

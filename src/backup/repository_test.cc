@@ -37,7 +37,7 @@ struct BackupDirectory {
 
   Status Run(const Step& step) {
     const auto repository = Repository::Lock(Open());
-    if (!repository) return tl::unexpected(repository.error());
+    if (!repository) return std::unexpected(repository.error());
     Status status = (*repository)->Begin(7, {}, "metadata", 8, WallTime{60'000'000'000});
     Manifest manifest;
     for (const ShardId id : {ShardId(1), ShardId(2)}) {
@@ -56,7 +56,7 @@ struct BackupDirectory {
           };
           Status added = add(std::nullopt);
           if (added && step.sets_aside) added = add(tsm::ValueType::kInteger);
-          return added.map([] { return datanode::StreamConfirmation(); });
+          return added.transform([] { return datanode::StreamConfirmation(); });
         });
       }
       // Only a node can confirm a stream.
@@ -67,7 +67,7 @@ struct BackupDirectory {
     if (step.lacks_archive) manifest.files.erase(manifest.files.begin());
     if (status && step.replaces_meta) status = (*repository)->ReplaceMeta("newer", 5);
     if (status && step.commits) status = (*repository)->Commit(&manifest);
-    if (status && step.keep > 0) status = (*repository)->Prune(step.keep).map([](auto&&) {});
+    if (status && step.keep > 0) status = (*repository)->Prune(step.keep).transform([](auto&&) {});
     return status;
   }
 

@@ -52,7 +52,7 @@ Status Retention::CheckReplacements(Store& store, const std::set<ShardId>& repla
   std::set<std::string> checked;
   for (const auto& [name, shards] : replacements) {
     const Result<Manifest> kept = ReadManifest(store, name);
-    if (!kept) return tl::unexpected(kept.error());
+    if (!kept) return std::unexpected(kept.error());
     for (const ArchiveEntry& entry : kept->files) {
       if (!shards.contains(entry.shard) || !checked.insert(entry.file_name).second) continue;
       for (const ArchiveEntry* part : PartsOf(entry)) {

@@ -30,7 +30,7 @@ Status VisitRewritten(
     const SpooledFileVisitor& visit) {
   Result<std::unique_ptr<File>> index_spool = nullptr;
   if (original.is_on_disk()) index_spool = OpenScratch(options);
-  if (!index_spool) return tl::unexpected(index_spool.error());
+  if (!index_spool) return std::unexpected(index_spool.error());
   SpooledFile cut(options);
   tsm::FileWriter writer(cut.sink(), index_spool->get());
   return cut.Begin(original.size())
@@ -110,7 +110,7 @@ struct ArchiveCleaner {
     if (newer->Has(name)) return newer->AddFile(name, size, content);
     SpooledFile original(options);
     const auto summary = SpoolAndCheck(name, size, content, options, &original);
-    if (!summary) return tl::unexpected(summary.error());
+    if (!summary) return std::unexpected(summary.error());
     newer->AddDeletes(name, &deleted);
     return newer->AddFile(name, size, *original.ReadFrom(0))
         .and_then([&] { return newer->AddRetypedKeys(original, &deleted); })
@@ -139,19 +139,19 @@ Status CheckAndFilterFile(const tsm::FileName& name, std::uint64_t size, tsm::So
 Status SplitByType(const SpooledFile& file, FieldTypes* types, const ShardFileOptions& options,
                    const PartVisitor& visit) {
   const Result<std::set<tsm::ValueType>> conflicting = types->Add(file);
-  if (!conflicting) return tl::unexpected(conflicting.error());
+  if (!conflicting) return std::unexpected(conflicting.error());
   if (conflicting->empty()) return visit(std::nullopt, file);
   const auto visit_part = [&](std::optional<tsm::ValueType> part) {
     const auto copy = [&](tsm::FileReader& from, tsm::FileWriter& to) -> Result<std::uint64_t> {
       while (true) {
         const Result<const tsm::Block*> next = from.Next();
-        if (!next) return tl::unexpected(next.error());
+        if (!next) return std::unexpected(next.error());
         if (*next == nullptr) return to.Finish();
         const tsm::Block& block = **next;
         if (types->HasConflictingType(block.key, block.type) ? part != block.type
                                                              : part.has_value())
           continue;
-        if (Status added = to.Add(block); !added) return tl::unexpected(added.error());
+        if (Status added = to.Add(block); !added) return std::unexpected(added.error());
       }
     };
     return VisitRewritten(file, options, copy, std::bind_front(visit, part));
@@ -187,7 +187,7 @@ Status NewerArchives::AddFile(const tsm::FileName& name, std::uint64_t size, tsm
     hash.Add(bytes);
     return Status();
   };
-  return tsm::Copy(content, size, add).map([&] {
+  return tsm::Copy(content, size, add).transform([&] {
     const std::string sha256 = hash.Finish();
     SeenFile& seen = files_.try_emplace(name, SeenFile{sha256, {age_, age_}}).first->second;
     if (seen.sha256 == sha256) seen.ages.greatest = age_;
@@ -213,11 +213,11 @@ Status ReadShardFiles(tsm::Source& tar, const std::string& shard_path,
   std::map<tsm::FileName, tsm::Tombstones> tombstones;
   while (true) {
     const Result<std::optional<tsm::TarEntry>> next = reader.Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     const std::optional<tsm::TarEntry>& entry = *next;
     if (!entry) break;
     const Result<std::optional<tsm::FileName>> found = NameInShard(*entry, shard_path);
-    if (!found) return tl::unexpected(found.error());
+    if (!found) return std::unexpected(found.error());
     if (!found->has_value()) continue;
     const tsm::FileName name = found->value_or(tsm::FileName());
     const tsm::FileName file{name.generation, name.sequence, false};

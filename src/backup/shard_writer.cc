@@ -25,7 +25,7 @@ Result<ShardWriter::Part*> ShardWriter::Open(std::optional<tsm::ValueType> type)
   entry.type = type;
   entry.file_name = stem_ + (type ? "." + NameOfType(*type) : "") + ".tar.gz";
   return store_.Create(entry.file_name, expected_bytes_)
-      .map([&](std::unique_ptr<StoreWriter> file) {
+      .transform([&](std::unique_ptr<StoreWriter> file) {
         std::unique_ptr<Part> part(new Part{std::move(entry), std::move(file)});
         return (parts_[type] = std::move(part)).get();
       });
@@ -39,11 +39,11 @@ Status ShardWriter::Add(std::optional<tsm::ValueType> set_aside, const tsm::File
 
 Result<ArchiveEntry> ShardWriter::Finish() {
   const Result<Part*> main = Open(std::nullopt);
-  if (!main) return tl::unexpected(main.error());
+  if (!main) return std::unexpected(main.error());
   for (const auto& [type, part] : parts_) {
     Status status = part->writer.Finish();
     if (status) status = part->file->Commit();
-    if (!status) return tl::unexpected(status.error());
+    if (!status) return std::unexpected(status.error());
     if (type) (*main)->entry.set_aside.push_back(part->entry);
   }
   return (*main)->entry;

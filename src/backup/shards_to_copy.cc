@@ -47,8 +47,8 @@ bool FlushChangedCopies(Nodes& nodes, const std::vector<ShardWork>& shards) {
 Result<bool> StreamsNewerFile(Nodes& nodes, const std::string& address, const ShardWork& shard,
                               WallTime time) {
   const auto stream = nodes.Open(address, shard.path, {.since = time.unix_nanos});
-  if (!stream) return tl::unexpected(stream.error());
-  return (*stream)->Next().map([&](const std::optional<datanode::ShardFile>& file) {
+  if (!stream) return std::unexpected(stream.error());
+  return (*stream)->Next().transform([&](const std::optional<datanode::ShardFile>& file) {
     return file || (*stream)->has_lone_tombstone();
   });
 }
@@ -66,17 +66,17 @@ Result<std::optional<datanode::StreamConfirmation>> CheckCopyUnchanged(Nodes& no
   if (shard.archive && now.bytes > kEmptyCopyBytesMax) {
     saved = shard.archive->copies.at(node).modified;
     const Result<bool> has_changed = StreamsNewerFile(nodes, address, shard, *saved);
-    if (!has_changed) return tl::unexpected(has_changed.error());
+    if (!has_changed) return std::unexpected(has_changed.error());
     if (*has_changed) return std::nullopt;
   }
   const auto stream = nodes.Open(address, shard.path, {.proves_flush = !saved});
-  if (!stream) return tl::unexpected(stream.error());
+  if (!stream) return std::unexpected(stream.error());
   const auto discard = [&](std::string_view bytes) {
     return throttle.Take(bytes.size(), nodes.client().stop());
   };
   while (true) {
     const Result<std::optional<datanode::ShardFile>> next = (*stream)->Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     const std::optional<datanode::ShardFile>& file = *next;
     if (!file) break;
     if (!saved || !file->tombstones.empty() ||
@@ -85,9 +85,9 @@ Result<std::optional<datanode::StreamConfirmation>> CheckCopyUnchanged(Nodes& no
     }
     if (datanode::IsExactSize(now.bytes, (*stream)->tally().tsm_bytes)) break;
     if (Status read = tsm::Copy(**stream, file->size, discard); !read)
-      return tl::unexpected(read.error());
+      return std::unexpected(read.error());
   }
-  return nodes.Confirm(shard, node, (*stream)->tally()).map([](const auto& confirmation) {
+  return nodes.Confirm(shard, node, (*stream)->tally()).transform([](const auto& confirmation) {
     return std::optional(confirmation);
   });
 }
@@ -105,7 +105,7 @@ void RecheckShardCopies(Nodes& nodes, datanode::Throttle& throttle, ShardWork& s
     }
     std::optional<datanode::StreamConfirmation> copy;
     static_cast<void>(nodes.Call(node, [&](const std::string&) {
-      return CheckCopyUnchanged(nodes, throttle, shard, node).map([&](const auto& found) {
+      return CheckCopyUnchanged(nodes, throttle, shard, node).transform([&](const auto& found) {
         copy = found;
       });
     }));

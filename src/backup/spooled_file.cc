@@ -19,7 +19,7 @@ Result<std::unique_ptr<File>> OpenScratch(const ShardFileOptions& options) {
       file.error().code = ErrorCode::kExhausted;
     if (!file) return file;
     if (Status removed = options.files.RemoveFile(path); !removed) {
-      return tl::unexpected(removed.error());
+      return std::unexpected(removed.error());
     }
     return file;
   }
@@ -63,7 +63,7 @@ Result<std::uint64_t> SpooledFile::ReadIndexOffset(std::uint64_t begin, std::uin
 
 Status SpooledFile::MoveToDisk() {
   Result<std::unique_ptr<File>> file = OpenScratch(options_);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   disk_ = std::move(*file);
   return disk_->WriteAt(0, std::exchange(memory_, {}));
 }

@@ -166,8 +166,7 @@ Status Transfers::WriteArchive(const ShardWork& shard, Attempt& attempt) {
   entry.copies = shard.copies;
   std::erase_if(entry.copies, [&](const auto& copy) {
     return shard.has_conflicts ||
-           (!shard.are_copies_equal &&
-            std::ranges::find(attempt.sources, copy.first) == attempt.sources.end());
+           (!shard.are_copies_equal && !std::ranges::contains(attempt.sources, copy.first));
   });
   return env_.repository.WriteArchive(
       &entry, [&](ShardWriter& writer) { return AddCopies(shard, attempt, writer); });
@@ -193,7 +192,7 @@ Result<datanode::StreamConfirmation> Transfers::AddCopies(const ShardWork& shard
             return {};
           });
     });
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
   }
   if (shard.defers_comparison() &&
       (!weakest.is_whole() || !attempt.doubts.empty() || !attempt.types.Conflicts().empty())) {
@@ -221,14 +220,14 @@ Result<datanode::StreamConfirmation> Transfers::AddCopy(const ShardWork& shard, 
     attempt.entry.copies.clear();
     stream = env_.nodes.Open(address, shard.path, {.proves_flush = false});
   }
-  if (!stream) return tl::unexpected(stream.error());
+  if (!stream) return std::unexpected(stream.error());
   const std::uint64_t listed_bytes = shard.copies.at(node).bytes;
   std::optional<datanode::ShardCounters> counters;
   if (attempt.is_repeated || listed_bytes >= kLongStreamBytes) {
     counters = env_.nodes.ReadCounters(address, shard.path.id);
   }
   if (Status added = AddFiles(**stream, attempt, writer); !added)
-    return tl::unexpected(added.error());
+    return std::unexpected(added.error());
   // The copy was listed as empty, but has files now that it was reopened. Its listed size is not
   // recorded, because a later backup could not tell it from that of a copy that was emptied.
   if (listed_bytes <= kEmptyCopyBytesMax && (*stream)->tally().count > 0)
@@ -242,11 +241,11 @@ Status Transfers::AddFiles(datanode::ShardStream& stream, Attempt& attempt, Shar
   bool has_stream_failed = false;
   while (true) {
     const Result<std::optional<datanode::ShardFile>> next = stream.Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     const std::optional<datanode::ShardFile>& file = *next;
     if (!file) return {};
     const Result<tsm::Tombstones> deleted = tsm::Tombstones::Parse(file->tombstones);
-    if (!deleted) return tl::unexpected(deleted.error());
+    if (!deleted) return std::unexpected(deleted.error());
     attempt.generation = base + file->name.generation;
     const tsm::FileName name{attempt.generation, file->name.sequence, false};
     const auto add = [&](std::optional<tsm::ValueType> set_aside, const SpooledFile& part) {
@@ -259,7 +258,7 @@ Status Transfers::AddFiles(datanode::ShardStream& stream, Attempt& attempt, Shar
     tsm::FunctionSource content([&](std::span<char> out) {
       Result<std::size_t> size = stream.Read(out).and_then([&](std::size_t read) {
         digest.Add({out.data(), read});
-        return Count(read).map([read] { return read; });
+        return Count(read).transform([read] { return read; });
       });
       has_stream_failed = !size;
       return size;

@@ -71,7 +71,7 @@ Result<std::vector<VerifiedBackup>> VerifyMetadataBackups(Store& store,
         store.Read(entry.name, kMetaFileBytesMax).and_then([&](const std::string& bytes) {
           return CheckStoredChecksum(store, entry.name, bytes);
         });
-    if (!intact && IsStoreFailure(intact.error())) return tl::unexpected(intact.error());
+    if (!intact && IsStoreFailure(intact.error())) return std::unexpected(intact.error());
     backups.emplace_back().manifest = entry.name;
     if (!intact) backups.back().faults.push_back(intact.error().message);
   }
@@ -85,13 +85,13 @@ Result<std::vector<VerifiedBackup>> VerifyStore(
     const std::function<Status(std::string_view, const std::string&)>& check_meta) {
   options.depth = tsm::CheckDepth::kValues;
   const Result<StoredFiles> entries = store.List();
-  if (!entries) return tl::unexpected(entries.error());
+  if (!entries) return std::unexpected(entries.error());
   const std::vector<std::string> names = ManifestsAmong(*entries, store);
   Result<std::vector<VerifiedBackup>> backups = VerifyMetadataBackups(store, *entries);
   if (!backups) return backups;
   const auto is_archive = [](const StoredFile& entry) { return entry.name.ends_with(".tar.gz"); };
   if (names.empty() && (backups->empty() || std::ranges::any_of(*entries, is_archive))) {
-    return tl::unexpected(ExplainMissingManifests(*entries, store));
+    return std::unexpected(ExplainMissingManifests(*entries, store));
   }
   ArchiveVerdicts verdicts;
   for (const std::string& name : names) {
@@ -99,14 +99,14 @@ Result<std::vector<VerifiedBackup>> VerifyStore(
     backup.manifest = name;
     const Result<Manifest> manifest = ReadManifest(store, name);
     if (!manifest && manifest.error().code == ErrorCode::kInvalid) {
-      return tl::unexpected(manifest.error());
+      return std::unexpected(manifest.error());
     }
     const Status meta = manifest.and_then([&](const Manifest& read) {
       return ReadMetaFile(store, read.meta).and_then([&](const auto& bytes) {
         return check_meta(bytes, store.PathOf(read.meta.file_name));
       });
     });
-    if (!meta && IsStoreFailure(meta.error())) return tl::unexpected(meta.error());
+    if (!meta && IsStoreFailure(meta.error())) return std::unexpected(meta.error());
     if (!meta) backup.faults.push_back(meta.error().message);
     backup.has_damaged_manifest = !manifest;
     if (!manifest) continue;
@@ -116,7 +116,7 @@ Result<std::vector<VerifiedBackup>> VerifyStore(
     backup.doubts = manifest->doubts.size();
     backup.may_miss_loss = manifest->may_miss_loss;
     const Status checked = VerifyArchives(store, options, *manifest, &verdicts, &backup.faults);
-    if (!checked) return tl::unexpected(checked.error());
+    if (!checked) return std::unexpected(checked.error());
   }
   return backups;
 }

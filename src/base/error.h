@@ -8,11 +8,10 @@
 // used.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
 #include <utility>
-
-#include <tl/expected.hpp>
 
 namespace almanac {
 
@@ -53,17 +52,17 @@ struct [[nodiscard]] Error {
 };
 
 template <typename T>
-using Result = tl::expected<T, Error>;
+using Result = std::expected<T, Error>;
 using Status = Result<void>;
 
 /// Builds the failed side of any Result.
-[[nodiscard]] inline tl::unexpected<Error> Fail(ErrorCode code, std::string message) {
-  return tl::unexpected<Error>(Error{code, std::move(message)});
+[[nodiscard]] inline std::unexpected<Error> Fail(ErrorCode code, std::string message) {
+  return std::unexpected<Error>(Error{code, std::move(message)});
 }
 
 /// The same error with "what: " put before its message; how a layer adds its context.
-[[nodiscard]] inline tl::unexpected<Error> Annotate(Error error, std::string_view what) {
-  return tl::unexpected<Error>(Error{error.code, std::string(what) + ": " + error.message});
+[[nodiscard]] inline std::unexpected<Error> Annotate(Error error, std::string_view what) {
+  return std::unexpected<Error>(Error{error.code, std::string(what) + ": " + error.message});
 }
 
 }  // namespace almanac

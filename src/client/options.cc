@@ -31,7 +31,7 @@ Result<Effects> MachineEffects(const MetaClientOptions& options) {
     effects.transport = std::make_unique<SharedTransport>(options.io->connections());
   } else {
     auto client = http::Client::Create(*clock, HttpOptions(options.tls));
-    if (!client) return tl::unexpected(client.error());
+    if (!client) return std::unexpected(client.error());
     effects.transport = std::make_unique<HttpTransport>(std::move(*client));
   }
   effects.clock = clock;

@@ -77,8 +77,7 @@ std::string NodeConfig::TcpAddress() const {
   const HostPort bound = ParseHostPort(bind_address).value_or(HostPort());
   if (!bound.host.empty() && bound.host != "0.0.0.0" && bound.host != "::") return bind_address;
   const std::string host = hostname.empty() ? "localhost" : hostname;
-  return (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" +
-         std::to_string(bound.port);
+  return (!host.contains(':') ? host : "[" + host + "]") + ":" + std::to_string(bound.port);
 }
 
 bool NodeConfig::has_long_pool() const {
@@ -109,7 +108,7 @@ std::vector<std::string> NodeConfig::FindLeaks() const {
 Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
                                   const std::function<std::string(const char*)>& variable) {
   const auto file = ParseNodeToml(toml_text);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   NodeConfig config{.meta_dir = variable("HOME") + "/.influxdb/meta"};
   NodeConfigReader reader(*file, variable);
   reader.Read("", "hostname", &config.hostname);
@@ -136,7 +135,7 @@ Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
     const std::string name = variable(("INFLUXDB_TLS_CIPHERS_" + std::to_string(at)).c_str());
     if (!name.empty()) config.tls_policy.ciphers[at] = name;
   }
-  if (!reader.status()) return tl::unexpected(reader.status().error());
+  if (!reader.status()) return std::unexpected(reader.status().error());
   if (!ParseHostPort(config.bind_address)) {
     return Fail(ErrorCode::kInvalid, "bind-address must be HOST:PORT or :PORT");
   }

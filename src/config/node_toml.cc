@@ -39,7 +39,7 @@ class NodeTomlParser {
       Skip(" \t");
       if (!TakeUntil("#\r\n").empty()) Reject("the end of the line");
     }
-    return status_.map([this] { return std::move(settings_); });
+    return status_.transform([this] { return std::move(settings_); });
   }
 
  private:

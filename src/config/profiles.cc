@@ -9,8 +9,8 @@
 namespace almanac::server {
 namespace {
 
-tl::unexpected<Error> BadProfileKey(std::string_view key, const toml::node& node,
-                                    std::string_view cause) {
+std::unexpected<Error> BadProfileKey(std::string_view key, const toml::node& node,
+                                     std::string_view cause) {
   return Fail(ErrorCode::kInvalid, "line " + std::to_string(node.source().begin.line) + ": key \"" +
                                        std::string(key) + "\" " + std::string(cause));
 }
@@ -39,7 +39,7 @@ Result<ProfileEntry> ReadProfileEntry(std::string_view key, const toml::node& no
 
 Result<Profiles> ParseProfiles(std::string_view bytes) {
   const auto table = ParseToml(bytes);
-  if (!table) return tl::unexpected(table.error());
+  if (!table) return std::unexpected(table.error());
   Profiles profiles;
   for (const auto& [name, node] : *table) {
     if (name.str() == "default" && node.is_string()) {
@@ -52,7 +52,7 @@ Result<Profiles> ParseProfiles(std::string_view bytes) {
     std::vector<ProfileEntry>& entries = profiles.by_name[std::string(name.str())];
     for (const auto& [key, value] : *node.as_table()) {
       auto entry = ReadProfileEntry(key.str(), value);
-      if (!entry) return tl::unexpected(entry.error());
+      if (!entry) return std::unexpected(entry.error());
       entries.push_back(std::move(*entry));
     }
   }

@@ -53,7 +53,7 @@ struct TextSetter {
   }
   Status operator()(Duration* target) const {
     const auto value = ParseGoDuration(text);
-    if (!value) return tl::unexpected(value.error());
+    if (!value) return std::unexpected(value.error());
     *target = *value;
     return {};
   }
@@ -62,7 +62,7 @@ struct TextSetter {
       target->reset();
       return {};
     }
-    return ParseGoDuration(text).map([&](Duration value) { *target = value; });
+    return ParseGoDuration(text).transform([&](Duration value) { *target = value; });
   }
   Status operator()(std::uint64_t* target) const {
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *target);

@@ -18,7 +18,7 @@ std::string Where(std::string_view section, std::string_view name, const toml::n
   return "key \"" + where + "\" in line " + std::to_string(node.source().begin.line);
 }
 
-tl::unexpected<Error> WrongType(std::string_view wanted) {
+std::unexpected<Error> WrongType(std::string_view wanted) {
   return Fail(ErrorCode::kInvalid, "expected " + std::string(wanted));
 }
 
@@ -42,7 +42,7 @@ struct NodeSetter {
     if (!value) return WrongType("a duration in quotes, such as \"1m0s\"");
     if (value->empty()) return {};  // As the reference has it: the default stays.
     const auto duration = ParseGoDuration(*value);
-    if (!duration) return tl::unexpected(duration.error());
+    if (!duration) return std::unexpected(duration.error());
     *target = *duration;
     return {};
   }
@@ -51,7 +51,7 @@ struct NodeSetter {
     if (!value) return WrongType("\"auto\" or a duration in quotes, such as \"1m0s\"");
     if (*value == "auto") target->reset();
     if (*value == "auto" || value->empty()) return {};
-    return ParseGoDuration(*value).map([&](Duration duration) { *target = duration; });
+    return ParseGoDuration(*value).transform([&](Duration duration) { *target = duration; });
   }
   Status operator()(std::uint64_t* target) const {
     const auto value = node.value_exact<std::int64_t>();
@@ -136,7 +136,7 @@ void ApplyTable(std::string_view section, const toml::table& table, Config* conf
 /// kInvalid where it is no TOML at all.
 Result<Findings> Read(std::string_view text, Config* config) {
   const auto table = ParseToml(text);
-  if (!table) return tl::unexpected(table.error());
+  if (!table) return std::unexpected(table.error());
   Findings findings;
   ApplyTable("", *table, config, &findings);
   return findings;
@@ -146,15 +146,15 @@ Result<Findings> Read(std::string_view text, Config* config) {
 
 Status ApplyToml(std::string_view text, Config* config, Warnings* warnings) {
   auto findings = Read(text, config);
-  if (!findings) return tl::unexpected(findings.error());
+  if (!findings) return std::unexpected(findings.error());
   warnings->insert(warnings->end(), findings->warnings.begin(), findings->warnings.end());
   if (findings->errors.empty()) return {};
-  return tl::unexpected(findings->errors.front());
+  return std::unexpected(findings->errors.front());
 }
 
 Result<Warnings> FindTomlProblems(std::string_view text, Config* config) {
   auto findings = Read(text, config);
-  if (!findings) return tl::unexpected(findings.error());
+  if (!findings) return std::unexpected(findings.error());
   Warnings problems = std::move(findings->warnings);
   for (const Error& error : findings->errors) problems.push_back(error.message);
   return problems;

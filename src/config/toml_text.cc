@@ -56,16 +56,15 @@ Result<std::string> PreparedForParser(std::string_view text) {
 
 Result<toml::table> ParseToml(std::string_view bytes) {
   const auto text = DecodeSavedText(bytes).and_then(PreparedForParser);
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   try {
     return toml::parse(*text);
   } catch (const toml::parse_error& e) {
     // The parser quotes a number that is too large, and that may be an unquoted secret.
     const std::string what(e.description());
-    const bool quotes_value = what.find("representable") != std::string::npos ||
-                              what.find("interpret") != std::string::npos;
+    const bool quotes_value = what.contains("representable") || what.contains("interpret");
     const std::string line = "line " + std::to_string(e.source().begin.line) + ": ";
-    if (what.find("value: could not determine value type") != std::string::npos) {
+    if (what.contains("value: could not determine value type")) {
       return Fail(ErrorCode::kInvalid, line +
                                            "invalid value; put strings in quotes, and replace a "
                                            "word between @ signs with the real value");

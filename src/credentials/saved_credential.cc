@@ -29,7 +29,7 @@ std::string_view WithoutBlankLines(std::string_view text) {
 
 Result<std::string> ReadCredential(FileSystem& files, const std::string& path) {
   const auto bytes = ReadNamedFile(files, path, kCredentialFileBytesMax);
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   const auto text = DecodeSavedText(*bytes);
   if (!text) return Annotate(text.error(), path);
   return std::string(WithoutBlankLines(*text));

@@ -30,7 +30,7 @@ CommandResult CheckAddress(const std::string& address, std::string_view default_
   return OperationError("invalid address \"" + address + "\": " + hint);
 }
 
-tl::unexpected<CommandError> ExtraArguments(const Arguments& arguments) {
+std::unexpected<CommandError> ExtraArguments(const Arguments& arguments) {
   std::string all;
   for (const std::string& argument : arguments) all += (all.empty() ? "" : " ") + argument;
   return UsageError("unexpected extra arguments: [" + all + "]");

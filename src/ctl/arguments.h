@@ -31,7 +31,7 @@ inline constexpr std::string_view kDataPort = "8088";
 /// Fails unless `address` is host:port or :port. The hint names `default_port`.
 [[nodiscard]] CommandResult CheckAddress(const std::string& address, std::string_view default_port);
 /// Returns the error "unexpected extra arguments: [a b]".
-[[nodiscard]] tl::unexpected<CommandError> ExtraArguments(const Arguments& arguments);
+[[nodiscard]] std::unexpected<CommandError> ExtraArguments(const Arguments& arguments);
 
 /// Returns `earlier` if it is an error. Otherwise runs CheckAddress() on the first `count`
 /// arguments.

@@ -47,8 +47,8 @@ struct Change {
   /// Optional. Follows `check`, also in a dry run, and may read from the servers.
   CommandFunction check_with_servers = nullptr;
   /// For -dry-run: only reads.
-  tl::expected<Plan, CommandError> (*plan)(Invocation& invocation, const CommandFlags& flags,
-                                           const Arguments& arguments) = nullptr;
+  std::expected<Plan, CommandError> (*plan)(Invocation& invocation, const CommandFlags& flags,
+                                            const Arguments& arguments) = nullptr;
   /// For -wait: a server of the cluster that is changed. Null: the server of -bind.
   std::string (*find_server)(Invocation& invocation, const CommandFlags& flags,
                              const Arguments& arguments) = nullptr;

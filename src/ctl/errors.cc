@@ -114,8 +114,8 @@ std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
 
 }  // namespace
 
-tl::unexpected<CommandError> FailedToAdd(const Invocation& invocation, const Refusal& refusal,
-                                         const std::string& address, http::Service wanted) {
+std::unexpected<CommandError> FailedToAdd(const Invocation& invocation, const Refusal& refusal,
+                                          const std::string& address, http::Service wanted) {
   if (refusal.status != 500) return Failed(invocation, refusal);
   const http::Listener found = http::Identify(invocation.environment().clock, address);
   if (found.service == http::Service::kNone) {
@@ -140,23 +140,23 @@ tl::unexpected<CommandError> FailedToAdd(const Invocation& invocation, const Ref
   return Failed(invocation, explained);
 }
 
-tl::unexpected<CommandError> Failed(const Invocation& invocation, const Refusal& refusal,
-                                    std::string next) {
+std::unexpected<CommandError> Failed(const Invocation& invocation, const Refusal& refusal,
+                                     std::string next) {
   CommandError error{false, refusal.message, std::move(next)};
   if (error.next.empty()) error.next = NextStep(invocation, refusal);
   error.is_next_quiet = IsRecorded(invocation, refusal);
   error.node = refusal.node;
   error.status = refusal.status;
   error.names_node = refusal.is_wrong_port || refusal.kind == http::ErrorKind::kStarting;
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
-tl::unexpected<CommandError> NewError(CommandError error) {
+std::unexpected<CommandError> NewError(CommandError error) {
   error.is_recorded = false;
   error.is_next_quiet = false;
   if (error.status != 0 && !error.names_node)
     error.message = error.node + " answered: " + error.message;
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 int PrintError(const Invocation& invocation, std::string_view command, const CommandError& error) {

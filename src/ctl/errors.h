@@ -33,13 +33,13 @@ struct CommandError {
   bool names_node = false;  ///< Whether `message` needs no prefix that names `node`.
   int exit_status = 0;      ///< If 0, the exit status is 2 for a usage error and otherwise 1.
 };
-using CommandResult = tl::expected<void, CommandError>;
+using CommandResult = std::expected<void, CommandError>;
 
-[[nodiscard]] inline tl::unexpected<CommandError> UsageError(std::string message) {
-  return tl::unexpected<CommandError>(CommandError{true, std::move(message), ""});
+[[nodiscard]] inline std::unexpected<CommandError> UsageError(std::string message) {
+  return std::unexpected<CommandError>(CommandError{true, std::move(message), ""});
 }
-[[nodiscard]] inline tl::unexpected<CommandError> OperationError(std::string message) {
-  return tl::unexpected<CommandError>(CommandError{false, std::move(message), ""});
+[[nodiscard]] inline std::unexpected<CommandError> OperationError(std::string message) {
+  return std::unexpected<CommandError>(CommandError{false, std::move(message), ""});
 }
 /// Returns the error for a refusal whose message already names the next step.
 [[nodiscard]] inline CommandError ExplainedError(const Refusal& refusal) {
@@ -51,21 +51,21 @@ using CommandResult = tl::expected<void, CommandError>;
 }
 /// Returns the error for a failed request. If `next` is empty, the next step is chosen by the kind
 /// of refusal.
-[[nodiscard]] tl::unexpected<CommandError> Failed(const Invocation& invocation,
-                                                  const Refusal& refusal, std::string next = "");
+[[nodiscard]] std::unexpected<CommandError> Failed(const Invocation& invocation,
+                                                   const Refusal& refusal, std::string next = "");
 /// Like Failed(), for a request to add the node at `address`. If that is the wrong port for
 /// `wanted`, the error says so.
-[[nodiscard]] tl::unexpected<CommandError> FailedToAdd(const Invocation& invocation,
-                                                       const Refusal& refusal,
-                                                       const std::string& address,
-                                                       http::Service wanted);
+[[nodiscard]] std::unexpected<CommandError> FailedToAdd(const Invocation& invocation,
+                                                        const Refusal& refusal,
+                                                        const std::string& address,
+                                                        http::Service wanted);
 /// The start of the advice after an unknown outcome. The caller appends a command that shows
 /// whether the change was applied.
 inline constexpr std::string_view kMayHaveBeenDone =
     "the change may have been applied; check before you retry: ";
 /// Marks `error` as one that the reference's tool does not have. Such an error is printed with the
 /// node's address, and always with the next step.
-[[nodiscard]] tl::unexpected<CommandError> NewError(CommandError error);
+[[nodiscard]] std::unexpected<CommandError> NewError(CommandError error);
 /// Prints `error` after the name of the command, and returns the exit status.
 [[nodiscard]] int PrintError(const Invocation& invocation, std::string_view command,
                              const CommandError& error);

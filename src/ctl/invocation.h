@@ -210,8 +210,8 @@ struct Refusal {
     return code == ErrorCode::kUnknownOutcome || kind == http::ErrorKind::kUnknownOutcome;
   }
 };
-using Answer = tl::expected<std::string, Refusal>;
-using Sent = tl::expected<http::ClientResponse, Refusal>;
+using Answer = std::expected<std::string, Refusal>;
+using Sent = std::expected<http::ClientResponse, Refusal>;
 
 enum class Output { kText, kJson };
 

@@ -28,7 +28,7 @@ Result<json::value> ParseJson(std::string_view body) {
 
 Result<json::object> ParseObject(std::string_view body) {
   auto value = ParseJson(body);
-  if (!value) return tl::unexpected(value.error());
+  if (!value) return std::unexpected(value.error());
   if (!value->is_object()) return Fail(ErrorCode::kInvalid, "the response is not a JSON object");
   return std::move(value->as_object());
 }
@@ -58,13 +58,13 @@ std::string QuotedStart(std::string_view body) {
 
 Result<ShownNode> ParseNode(std::string_view body) {
   const auto object = ParseObject(body);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   return Node(*object);
 }
 
 Result<ShownCluster> ParseCluster(std::string_view body) {
   const auto object = ParseObject(body);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   ShownCluster cluster;
   for (const json::object& item : JsonObjects(*object, "data")) {
     cluster.data.push_back(Node(item));
@@ -77,7 +77,7 @@ Result<ShownCluster> ParseCluster(std::string_view body) {
 
 Result<ShownStatus> ParseStatus(std::string_view body) {
   const auto object = ParseObject(body);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   return ShownStatus{JsonText(*object, "nodeType"), JsonText(*object, "leader"),
                      JsonTexts(*object, "metaAddrs"), JsonTexts(*object, "peers")};
 }
@@ -86,19 +86,19 @@ Result<std::vector<ShownShard>> ParseShards(std::string_view body) {
   std::vector<ShownShard> shards;
   ShardReader reader([&shards](const ShownShard& shard) { shards.push_back(shard); });
   reader.Feed(body);
-  if (const Status read = reader.Finish(); !read) return tl::unexpected(read.error());
+  if (const Status read = reader.Finish(); !read) return std::unexpected(read.error());
   return shards;
 }
 
 Result<std::vector<std::string>> ParseWarnings(std::string_view body) {
   const auto object = ParseObject(body);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   return JsonTexts(*object, "warnings");
 }
 
 Result<std::vector<ShownLease>> ParseLeases(std::string_view body) {
   const auto object = ParseObject(body);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   std::vector<ShownLease> leases;
   for (const json::object& item : JsonObjects(*object, "leases")) {
     leases.push_back(ShownLease{JsonText(item, "name"), JsonNumber(item, "owner"),
@@ -110,7 +110,7 @@ Result<std::vector<ShownLease>> ParseLeases(std::string_view body) {
 
 Result<ShownPreview> ParsePreview(std::string_view body) {
   const auto object = ParseObject(body);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   ShownPreview preview;
   preview.refusal = JsonText(*object, "refusal");
   if (const json::object* shard = http::FindJsonObject(*object, "shard")) {
@@ -134,7 +134,7 @@ Result<ShownPreview> ParsePreview(std::string_view body) {
 
 Result<ShownHealth> ParseHealth(std::string_view body) {
   const auto object = ParseObject(body);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   ShownHealth health;
   health.verdict = JsonText(*object, "verdict");
   if (health.verdict.empty()) {
@@ -147,7 +147,7 @@ Result<ShownHealth> ParseHealth(std::string_view body) {
 
 Result<ShownState> ParseState(std::string_view body) {
   const auto object = ParseObject(body);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   ShownState state;
   const std::string name = JsonText(*object, "state");
   state.is_member = name == "member" || name == "joining";

@@ -33,27 +33,28 @@ Question NodesQuestion(const std::string& address) {
   return question;
 }
 
-tl::expected<bool, CommandError> AwaitLeaderAt(Invocation& invocation, const std::string& address) {
+std::expected<bool, CommandError> AwaitLeaderAt(Invocation& invocation,
+                                                const std::string& address) {
   Question question = ProbeQuestion(address, "/status");
   question.awaits_leader = true;
   const Sent sent = invocation.Send(question);
   if (!sent) return Failed(invocation, sent.error());
   if (!IsLeaderless(sent->headers)) return !GroupIn(sent->headers).empty();
   const std::string raft = http::JsonText(http::ParseJsonObject(sent->body), "raftAddr");
-  return tl::unexpected(CommandError{
+  return std::unexpected(CommandError{
       false, address + " is still a member of its cluster, but has no leader, so it cannot leave",
       "if the other members have a leader, remove it there: " +
           invocation.Run("<another:8091>", "remove-meta -force -tcpAddr " + ShellWord(raft) + " " +
                                                ShellWord(address))});
 }
 
-tl::expected<ShownState, Refusal> AskState(Invocation& invocation, const std::string& address,
-                                           std::string_view query) {
+std::expected<ShownState, Refusal> AskState(Invocation& invocation, const std::string& address,
+                                            std::string_view query) {
   const auto body = invocation.Ask(ProbeQuestion(address, "/debug/state" + std::string(query)));
-  if (!body) return tl::unexpected(body.error());
+  if (!body) return std::unexpected(body.error());
   auto state = ParseState(*body);
   if (!state)
-    return tl::unexpected(Refusal{200, state.error().message, invocation.ServerAt(address)});
+    return std::unexpected(Refusal{200, state.error().message, invocation.ServerAt(address)});
   return std::move(*state);
 }
 
@@ -78,25 +79,25 @@ Answer AskStatus(Invocation& invocation, const std::string& address, std::string
   return encrypted || is_tls ? std::move(encrypted) : std::move(plain);
 }
 
-tl::expected<ShownStatus, std::string> Probe(Invocation& invocation, const std::string& address,
-                                             std::string_view type) {
+std::expected<ShownStatus, std::string> Probe(Invocation& invocation, const std::string& address,
+                                              std::string_view type) {
   const auto body = AskStatus(invocation, address, type, kProbePatience);
-  if (!body && body.error().is_wrong_port) return tl::unexpected(body.error().message);
+  if (!body && body.error().is_wrong_port) return std::unexpected(body.error().message);
   const auto wanted = type == "data" ? http::Service::kDataTcp : http::Service::kMeta;
   if (!body && body.error().code != ErrorCode::kTimeout) {
     const http::Service found = http::Identify(invocation.environment().clock, address).service;
     if (http::IsWrongPort(found, wanted)) {
-      return tl::unexpected(http::DescribeWrongPort(address, found, wanted));
+      return std::unexpected(http::DescribeWrongPort(address, found, wanted));
     }
     if (found == http::Service::kNotHttp && wanted == http::Service::kDataTcp) {
-      return tl::unexpected(address + " is unreachable: " + body.error().message + "; " +
-                            http::DescribeWrongPort(address, found, wanted));
+      return std::unexpected(address + " is unreachable: " + body.error().message + "; " +
+                             http::DescribeWrongPort(address, found, wanted));
     }
   }
-  if (!body) return tl::unexpected(address + " is unreachable: " + body.error().message);
+  if (!body) return std::unexpected(address + " is unreachable: " + body.error().message);
   auto status = ParseStatus(*body);
   if (!status || status->node_type != type) {
-    return tl::unexpected(
+    return std::unexpected(
         http::DescribeWrongPort(address, http::ServiceOf({200, {}, *body}), wanted));
   }
   return std::move(*status);
@@ -156,7 +157,7 @@ std::string WhyNotTheSame(const ShownState& state, const std::string& http_addre
          (other == members.end() ? "no member" : other->http_address);
 }
 
-tl::expected<Survey, CommandError> Look(Invocation& invocation, const std::string& address) {
+std::expected<Survey, CommandError> Look(Invocation& invocation, const std::string& address) {
   Survey survey;
   const auto body = invocation.uses_admin() ? invocation.Get(invocation.flags().admin, "/show")
                                             : invocation.Ask(NodesQuestion(address));
@@ -218,7 +219,7 @@ CommandResult CheckCopiesElsewhere(Invocation& invocation, const std::string& me
     if (is_meant && is_alone) ids.push_back(shown.id);
   }
   if (ids.empty()) return {};
-  return tl::unexpected(
+  return std::unexpected(
       CommandError{false, address + " holds the only copy of " + NameShards(ids),
                    "list the owners: " + invocation.Run(meta, "show-shards") +
                        "; copy the shards with copy-shard first, or discard them with -force"});

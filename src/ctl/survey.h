@@ -29,13 +29,13 @@ inline constexpr std::chrono::seconds kProbePatience{5};
 
 /// For a meta node that has reported no leader: waits out an election, and returns whether the node
 /// is in a cluster. Fails if it is a member and still has no leader.
-[[nodiscard]] tl::expected<bool, CommandError> AwaitLeaderAt(Invocation& invocation,
-                                                             const std::string& address);
+[[nodiscard]] std::expected<bool, CommandError> AwaitLeaderAt(Invocation& invocation,
+                                                              const std::string& address);
 
 /// GET /debug/state of one server.
-[[nodiscard]] tl::expected<ShownState, Refusal> AskState(Invocation& invocation,
-                                                         const std::string& address,
-                                                         std::string_view query = "");
+[[nodiscard]] std::expected<ShownState, Refusal> AskState(Invocation& invocation,
+                                                          const std::string& address,
+                                                          std::string_view query = "");
 
 /// GET /status of whoever is at `address`. Data nodes are asked without credentials, since anybody
 /// may listen where there is none, and by HTTP as by HTTPS: -bind-tls is about meta nodes.
@@ -44,9 +44,9 @@ inline constexpr std::chrono::seconds kProbePatience{5};
 
 /// What answers at `address` as a node of that type ("meta" or "data"); else why not, as a sentence
 /// that names it.
-[[nodiscard]] tl::expected<ShownStatus, std::string> Probe(Invocation& invocation,
-                                                           const std::string& address,
-                                                           std::string_view type);
+[[nodiscard]] std::expected<ShownStatus, std::string> Probe(Invocation& invocation,
+                                                            const std::string& address,
+                                                            std::string_view type);
 
 struct Survey {
   std::string asked;  ///< The server whose word this is.
@@ -79,8 +79,8 @@ inline constexpr std::string_view kIsLastOne =
                                         const std::string& raft_address);
 
 /// By the server at `address`, or by the admin service where that is asked.
-[[nodiscard]] tl::expected<Survey, CommandError> Look(Invocation& invocation,
-                                                      const std::string& address);
+[[nodiscard]] std::expected<Survey, CommandError> Look(Invocation& invocation,
+                                                       const std::string& address);
 /// Calls `visit` for each shard as the list arrives, on the HTTP client's thread.
 [[nodiscard]] CommandResult VisitShards(Invocation& invocation, const std::string& address,
                                         std::function<void(const ShownShard&)> visit);

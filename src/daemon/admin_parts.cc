@@ -47,7 +47,7 @@ Result<std::unique_ptr<admin::AdminService>> StartAdmin(const AdminEnvironment& 
     auth.Admit(request, server::RightOfAdminRoute(request.method, request.path),
                // `done` keeps the request alive.
                [&request, done = std::move(done)](const Result<server::Principal>& who) {
-                 if (!who) return done(tl::unexpected(who.error()));
+                 if (!who) return done(std::unexpected(who.error()));
                  done(server::FormatOriginHeader(server::OriginOf(*who, request)));
                });
   };

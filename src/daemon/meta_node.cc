@@ -345,7 +345,7 @@ Result<Duration> MetaNode::Tick() {
   parts_->gossip.Tick(!parts_->membership.member().LeaderAddress().raft.empty());
   const Duration pause = parts_->PauseAfterTick();
   const std::lock_guard lock(parts_->mutex);
-  if (!parts_->resumed) return tl::unexpected(parts_->resumed.error());
+  if (!parts_->resumed) return std::unexpected(parts_->resumed.error());
   return pause;
 }
 

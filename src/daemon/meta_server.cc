@@ -112,10 +112,10 @@ struct MetaServer::Parts {
 Status MetaServer::Parts::OpenFiles() {
   // Files that root creates there would lock out the server's own user.
   if (::geteuid() == 0 && store::MetaDirectory::IsAnotherUsers(files, config.meta.dir)) {
-    return tl::unexpected(BelongsToAnother(config.meta.dir, "run"));
+    return std::unexpected(BelongsToAnother(config.meta.dir, "run"));
   }
   auto opened = store::MetaDirectory::Open(files, config.meta.dir);
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   directory = std::move(*opened);
   node_file.emplace(files, directory->path());
   directory_watch.emplace(*directory, pools.own, clock);
@@ -127,10 +127,10 @@ Status MetaServer::Parts::OpenNetwork() {
   http::ClientOptions calls;
   calls.tls = tls.http;
   auto made = http::Client::Create(clock, std::move(calls));
-  if (!made) return tl::unexpected(made.error());
+  if (!made) return std::unexpected(made.error());
   client = std::move(*made);
   auto for_data_nodes = MakeDataNodeClient(config.meta, clock);
-  if (!for_data_nodes) return tl::unexpected(for_data_nodes.error());
+  if (!for_data_nodes) return std::unexpected(for_data_nodes.error());
   data_client = std::move(*for_data_nodes);
   auto raft = consensus::raft::PeerListener::Open(config.RaftBindAddress(), config.RaftSecret(),
                                                   clock, random, {tls.server, tls.peers},
@@ -219,29 +219,29 @@ MetaServer::~MetaServer() { Stop(); }
 Result<std::unique_ptr<MetaServer>> MetaServer::Open(const server::Config& config,
                                                      bool single_server, std::string version) {
   if (const Status allowed = server::CheckExposure(config); !allowed) {
-    return tl::unexpected(allowed.error());
+    return std::unexpected(allowed.error());
   }
   for (const std::string& exposure : server::FindExposures(config)) {
     log::Warn("allow-insecure is set", {{"exposed", exposure}});
   }
-  if (const Status enough = CheckFileLimit(); !enough) return tl::unexpected(enough.error());
+  if (const Status enough = CheckFileLimit(); !enough) return std::unexpected(enough.error());
   auto parts = std::make_unique<Parts>(config);
   auto tls = LoadTls(parts->config, parts->clock);
-  if (!tls) return tl::unexpected(tls.error());
+  if (!tls) return std::unexpected(tls.error());
   parts->tls = std::move(*tls);
   if (parts->tls.server != nullptr) parts->ReadCertificateExpiry();
-  if (const Status opened = parts->OpenFiles(); !opened) return tl::unexpected(opened.error());
+  if (const Status opened = parts->OpenFiles(); !opened) return std::unexpected(opened.error());
   if (const Status listening = parts->OpenNetwork(); !listening)
-    return tl::unexpected(listening.error());
+    return std::unexpected(listening.error());
   if (const Status composed = parts->Compose(single_server, version); !composed) {
-    return tl::unexpected(composed.error());
+    return std::unexpected(composed.error());
   }
   auto admin =
       StartAdmin(AdminEnvironment{parts->config, parts->tls, parts->node->auth(), parts->clock},
                  parts->node->member().options().http_address, version);
-  if (!admin) return tl::unexpected(admin.error());
+  if (!admin) return std::unexpected(admin.error());
   parts->admin = std::move(*admin);
-  if (const Status enough = CheckThreadLimit(); !enough) return tl::unexpected(enough.error());
+  if (const Status enough = CheckThreadLimit(); !enough) return std::unexpected(enough.error());
   parts->node->Resume();
   return std::unique_ptr<MetaServer>(new MetaServer(std::move(parts)));
 }

@@ -86,7 +86,7 @@ Result<std::unique_ptr<server::Replica>> RaftReplicas::Start(
       },
       environment_.measurements};
   auto node = raft::RaftNode::Start(options, environment);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   // Alone, there is nobody to wait for.
   if ((*node)->status().configuration.IsExactly(identity.self)) (*node)->Campaign();
   return std::unique_ptr<server::Replica>(

@@ -25,7 +25,7 @@ Result<TlsParts> LoadTls(const server::Config& config, const Clock& clock) {
   if (!meta.https_enabled) return parts;
   auto server = tls::ServerContext::Load(
       {meta.https_certificate, meta.https_private_key, config.TlsPolicy()}, clock);
-  if (!server) return tl::unexpected(server.error());
+  if (!server) return std::unexpected(server.error());
   auto peers = tls::ClientContext::Load({meta.https_insecure_tls, meta.https_ca_certificate});
   if (!peers) return Annotate(peers.error(), "https-ca-certificate");
   WarnOfWrongName(config, **server);

@@ -23,21 +23,21 @@ Result<std::unique_ptr<BackupResponse>> BackupResponse::Request(const Client& cl
                                                                 ShardId shard, std::int64_t since) {
   namespace dn = wire::data_node;
   auto connection = client.Dial(address, kSilenceMax);
-  if (!connection) return tl::unexpected(connection.error());
+  if (!connection) return std::unexpected(connection.error());
   // The node cannot begin to sleep before it has the request, so the handshakes do not count.
   const Instant began = client.clock().Now();
   const Status sent =
       (*connection)
           ->Write(dn::kHeaderByte + dn::EncodeRequest(dn::BackupShardRequest{shard, since}),
                   kSilenceMax);
-  if (!sent) return tl::unexpected(sent.error());
+  if (!sent) return std::unexpected(sent.error());
   auto response = std::make_unique<BackupResponse>();
   response->connection_ = std::move(*connection);
   response->subject_ = NameShardOnNode(shard, address);
   response->buffer_.resize(kResponseBufferBytes);
   const auto got =
       client.AwaitResponse(address, *response->connection_, response->buffer_, kSlowWorkMax);
-  if (!got) return tl::unexpected(got.error());
+  if (!got) return std::unexpected(got.error());
   if (*got == 0) return nullptr;
   response->unread_ = {response->buffer_.data(), *got};
   response->is_quick_ = client.clock().Now() - began < kQuickResponse;
@@ -62,7 +62,7 @@ Result<std::vector<tsm::FileName>> BackupResponse::ReadNames(FileTally* tally) {
   tsm::TarReader tar(*this);
   for (;;) {
     const auto next = tar.Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     const std::optional<tsm::TarEntry>& entry = *next;
     if (!entry) return names;
     const auto name = tsm::ParseFileName(entry->path);
@@ -74,9 +74,9 @@ Result<std::vector<tsm::FileName>> BackupResponse::ReadNames(FileTally* tally) {
 
 Result<bool> StreamsShard(const Client& client, const std::string& address, ShardId shard) {
   const auto response = BackupResponse::Request(client, address, shard, kSinceNever);
-  if (!response) return tl::unexpected(response.error());
+  if (!response) return std::unexpected(response.error());
   if (!*response) return false;
-  return (*response)->Discard().map([] { return true; });
+  return (*response)->Discard().transform([] { return true; });
 }
 
 }  // namespace almanac::datanode

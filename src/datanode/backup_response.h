@@ -41,7 +41,7 @@ class BackupResponse final : public tsm::Source {
   /// adds their sizes to `tally` if it is set.
   [[nodiscard]] Result<std::vector<tsm::FileName>> ReadNames(FileTally* tally = nullptr);
   [[nodiscard]] Status Discard() {
-    return ReadNames().map([](const auto&) {});
+    return ReadNames().transform([](const auto&) {});
   }
 
   /// Whether the response began within a second. That proves a flush, because a node waits longer

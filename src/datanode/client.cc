@@ -75,7 +75,7 @@ Status ReadUpTo(std::size_t size, Connection& connection, const Clock& clock, De
     const std::size_t have = bytes->size();
     bytes->resize(std::min(size, have + kAnswerChunkBytes));
     const auto got = connection.ReadSome(std::span(*bytes).subspan(have), deadline - clock.Now());
-    if (!got) return tl::unexpected(got.error());
+    if (!got) return std::unexpected(got.error());
     if (*got == 0) return Fail(ErrorCode::kUnavailable, address + " closed the connection");
     bytes->resize(have + *got);
   }
@@ -89,9 +89,9 @@ Result<bool> DescribesDatabase(const Client& client, const std::string& address,
   const boost::json::object request{{"BackupDatabase", database}};
   const auto connection = client.Send(
       address, std::string(kDatabaseRequest) + boost::json::serialize(request) + "\n", patience);
-  if (!connection) return tl::unexpected(connection.error());
+  if (!connection) return std::unexpected(connection.error());
   std::array<char, 256> response{};
-  return (*connection)->ReadSome(response, patience).map([&](std::size_t got) {
+  return (*connection)->ReadSome(response, patience).transform([&](std::size_t got) {
     return got > 0 && response[0] == '{';
   });
 }
@@ -150,7 +150,7 @@ Result<std::unique_ptr<Connection>> Client::Send(const std::string& address,
   auto connection = Dial(address, patience);
   if (!connection) return connection;
   if (const Status sent = (*connection)->Write(request, patience); !sent) {
-    return tl::unexpected(sent.error());
+    return std::unexpected(sent.error());
   }
   return connection;
 }
@@ -179,7 +179,7 @@ Result<std::string> Client::Ask(const std::string& address, std::string_view rec
                                 Duration patience, Failures failures, const Await& await) const {
   const auto failed = [&](Error error) {
     if (failures == Failures::kExplained) error = dialer_->Explain(error, address, stop_);
-    return tl::unexpected(std::move(error));
+    return std::unexpected(std::move(error));
   };
   const auto type = static_cast<dn::RecordType>(record.front());
   Result<std::unique_ptr<Connection>> dialed =
@@ -189,7 +189,8 @@ Result<std::string> Client::Ask(const std::string& address, std::string_view rec
     dialed = Dial(address, failures == Failures::kPlain && await ? patience : Duration());
     request += dn::kHeaderByte;
   }
-  if (!dialed) return dialer_->uses_tls() ? failed(dialed.error()) : tl::unexpected(dialed.error());
+  if (!dialed)
+    return dialer_->uses_tls() ? failed(dialed.error()) : std::unexpected(dialed.error());
   Connection& connection = **dialed;
   const Status sent = connection.Write(request.append(record), kSilenceMax);
   if (!sent) return failed(Lost(sent.error()));
@@ -208,7 +209,7 @@ Result<std::string> Client::Ask(const std::string& address, std::string_view rec
   if (!length) return failed(Annotate(length.error(), address).value());
   std::string message;
   read = ReadUpTo(*length, connection, *clock_, deadline, address, &message);
-  if (!read) return tl::unexpected(Lost(read.error()));
+  if (!read) return std::unexpected(Lost(read.error()));
   if (kept_) kept_->Keep({address, type}, std::move(*dialed), clock_->Now());
   return message;
 }
@@ -216,7 +217,7 @@ Result<std::string> Client::Ask(const std::string& address, std::string_view rec
 Status Client::Command(const std::string& address, std::string_view record, Duration patience,
                        Failures failures, const Await& await) const {
   const auto message = Ask(address, record, patience, failures, await);
-  if (!message) return tl::unexpected(message.error());
+  if (!message) return std::unexpected(message.error());
   const auto answer = dn::DecodePlainAnswer(*message);
   if (!answer) return Annotate(answer.error(), address);
   return StatusOf(answer->error, address);
@@ -226,11 +227,11 @@ Result<dn::NodeInfo> Client::JoinCluster(const std::string& address,
                                          const dn::JoinClusterRequest& request) {
   const auto message =
       Ask(address, dn::EncodeRequest(request), kJoinPatience, Failures::kExplained);
-  if (!message) return tl::unexpected(message.error());
+  if (!message) return std::unexpected(message.error());
   const auto answer = dn::DecodeJoinClusterAnswer(*message);
   if (!answer) return Annotate(answer.error(), address);
   if (const Status reported = StatusOf(answer->error, address); !reported) {
-    return tl::unexpected(reported.error());
+    return std::unexpected(reported.error());
   }
   const std::optional<dn::NodeInfo>& node = answer->node;
   if (!node) return Fail(ErrorCode::kCorrupt, address + " joined but did not report its node id");
@@ -261,11 +262,11 @@ Result<std::map<ShardId, HeldShard>> Client::ListShards(const std::string& addre
                                                         Duration patience) const {
   const auto message = Ask(address, dn::EncodeBareRequest(dn::RecordType::kListShards), patience,
                            patience < kSilenceMax ? Failures::kPlain : Failures::kExplained);
-  if (!message) return tl::unexpected(message.error());
+  if (!message) return std::unexpected(message.error());
   const auto answer = dn::DecodeListShardsAnswer(*message);
   if (!answer) return Annotate(answer.error(), address);
   if (const Status reported = StatusOf(answer->error, address); !reported) {
-    return tl::unexpected(reported.error());
+    return std::unexpected(reported.error());
   }
   return ParseHeldShards(answer->shards_json);
 }
@@ -280,14 +281,12 @@ Status Client::Write(const std::string& address, const dn::WriteShardRequest& re
   const Duration patience = request.database.empty() ? Duration(kSlowWorkMax) : kPauseMax;
   const auto message = Ask(address, dn::EncodeRequest(request), kSilenceMax, Failures::kPlain,
                            WhileAlive(address, patience));
-  if (!message) return tl::unexpected(message.error());
+  if (!message) return std::unexpected(message.error());
   const auto answer = dn::DecodeWriteShardAnswer(*message);
   if (answer && answer->code == 0) return {};
   if (kept_) kept_->Close({address, dn::RecordType::kWriteShard});
   if (!answer) return Annotate(answer.error(), address);
-  const auto says = [&](std::string_view text) {
-    return answer->message.find(text) != std::string::npos;
-  };
+  const auto says = [&](std::string_view text) { return answer->message.contains(text); };
   if (says(kNoSpaceText) || says(kQuotaText)) {
     return Fail(ErrorCode::kPrecondition, "data node " + address + ": " + answer->message);
   }
@@ -324,7 +323,7 @@ Result<std::optional<tsm::ValueType>> Client::TypeOfField(const std::string& add
   const auto answer = Ask(address, dn::EncodeRequest(request), kSilenceMax, Failures::kPlain)
                           .and_then(dn::DecodeMapTypeAnswer);
   if (!answer && kept_) kept_->Close({address, dn::RecordType::kMapType});
-  return answer.map(FieldTypeOf);
+  return answer.transform(FieldTypeOf);
 }
 
 Result<std::uint64_t> Client::CountIndexedSeries(const std::string& address, ShardId shard,
@@ -333,9 +332,9 @@ Result<std::uint64_t> Client::CountIndexedSeries(const std::string& address, Sha
   const auto answer = Ask(address, dn::EncodeRequest(dn::IteratorCostRequest{shard}), kSilenceMax,
                           Failures::kPlain, WhileAlive(address, patience))
                           .and_then(dn::DecodeIteratorCostAnswer);
-  if (!answer) return tl::unexpected(answer.error());
+  if (!answer) return std::unexpected(answer.error());
   if (const Status reported = StatusOf(answer->error, address); !reported) {
-    return tl::unexpected(reported.error());
+    return std::unexpected(reported.error());
   }
   const std::optional<dn::IteratorCostAnswer::Cost>& cost = answer->cost;
   if (!cost) return Fail(ErrorCode::kCorrupt, address + " did not report a count of series");
@@ -350,7 +349,7 @@ Result<std::vector<RunningDelete>> Client::ListDeletes(const std::string& addres
 }
 
 Result<bool> Client::IsRunningDelete(const std::string& address) const {
-  return ListDeletes(address).map([](const auto& deletes) { return !deletes.empty(); });
+  return ListDeletes(address).transform([](const auto& deletes) { return !deletes.empty(); });
 }
 
 Result<bool> Client::AreWritesStalled(const std::string& address, Duration stall_max) const {
@@ -360,13 +359,13 @@ Result<bool> Client::AreWritesStalled(const std::string& address, Duration stall
       auto got = connection.ReadSome(into, stall_max / kStallLooks);
       if (got || got.error().code != ErrorCode::kTimeout || ++looks == kStallLooks) return got;
       const auto alive = DescribesDatabase(*this, address, kNoDatabase, kPauseMax);
-      if (!alive) return tl::unexpected(alive.error());
+      if (!alive) return std::unexpected(alive.error());
     }
   };
   const dn::MeasurementNamesRequest request{std::string(kNoDatabase)};
   const auto message = Ask(address, dn::EncodeRequest(request), kPauseMax, Failures::kPlain, await);
   if (message || looks == kStallLooks) return !message;
-  return tl::unexpected(message.error());
+  return std::unexpected(message.error());
 }
 
 // To copy a shard, a node first connects to the source, and then creates the shard's directory. So
@@ -379,9 +378,9 @@ Result<std::string> Client::TestConnection(const std::string& address,
               kConnectionTestPatience, Failures::kPlain);
   if (copied) return std::string();
   const Error& error = copied.error();
-  if (error.code != ErrorCode::kRejected) return tl::unexpected(error);
+  if (error.code != ErrorCode::kRejected) return std::unexpected(error);
   const bool has_connected =
-      error.message.find(kNoDirectory) != std::string::npos || error.message == kStoreClosedText;
+      error.message.contains(kNoDirectory) || error.message == kStoreClosedText;
   return has_connected ? std::string() : error.message;
 }
 

@@ -47,15 +47,16 @@ Result<http::ClientResponse> HttpDataNodeProbe::FetchStatus(const std::string& a
 
 PingResult HttpDataNodeProbe::Ping(const std::string& address) {
   if (Status parsed = CheckDataNodeAddress(address); !parsed)
-    return {tl::unexpected(parsed.error())};
+    return {std::unexpected(parsed.error())};
   const auto is_refused = std::make_shared<std::atomic<bool>>(false);
   const auto on_refusal = [is_refused] { *is_refused = true; };
   const auto pong_of = [this](const http::ClientResponse& response) {
     return PongOf(clock_, response);
   };
-  Result<Pong> pong = FetchStatus(address, /*needs_own_connection=*/false, on_refusal).map(pong_of);
+  Result<Pong> pong =
+      FetchStatus(address, /*needs_own_connection=*/false, on_refusal).transform(pong_of);
   if (!pong || !pong->is_detached) return {std::move(pong), *is_refused};
-  return {FetchStatus(address, /*needs_own_connection=*/true).map(pong_of)};
+  return {FetchStatus(address, /*needs_own_connection=*/true).transform(pong_of)};
 }
 
 void HttpDataNodeProbe::SendLeaderHint(const std::string& address, const std::string& leader) {

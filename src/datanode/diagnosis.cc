@@ -14,12 +14,12 @@ Status CheckDataNodeAddress(const std::string& address) {
   return Fail(ErrorCode::kRejected, "address \"" + address + "\" is not host:port");
 }
 
-tl::unexpected<Error> Diagnose(Error error, const Clock& clock, const std::string& address,
-                               bool use_tls, const std::stop_token& stop) {
+std::unexpected<Error> Diagnose(Error error, const Clock& clock, const std::string& address,
+                                bool use_tls, const std::stop_token& stop) {
   using http::Service;
   // A port without TLS can leave a handshake unanswered; any other timeout is a slow node.
   if (error.code == ErrorCode::kClosed || (error.code == ErrorCode::kTimeout && !use_tls)) {
-    return tl::unexpected(std::move(error));
+    return std::unexpected(std::move(error));
   }
   const http::Listener found = http::Identify(clock, address, stop);
   if (found.service == Service::kNotHttp) {
@@ -37,7 +37,7 @@ tl::unexpected<Error> Diagnose(Error error, const Clock& clock, const std::strin
         "; if the certificate is the cause, set https-ca-certificate or data-insecure-tls in "
         "[meta]";
   }
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 }  // namespace almanac::datanode

@@ -19,8 +19,8 @@ namespace almanac::datanode {
 
 /// Looks at what listens at `address`, and rewrites the message of `error` if that explains it.
 /// The code never changes. `use_tls` is the setting data-use-tls.
-[[nodiscard]] tl::unexpected<Error> Diagnose(Error error, const Clock& clock,
-                                             const std::string& address, bool use_tls,
-                                             const std::stop_token& stop = {});
+[[nodiscard]] std::unexpected<Error> Diagnose(Error error, const Clock& clock,
+                                              const std::string& address, bool use_tls,
+                                              const std::stop_token& stop = {});
 
 }  // namespace almanac::datanode

@@ -40,7 +40,7 @@ Result<std::unique_ptr<Connection>> TcpDialer::Dial(const std::string& address,
     return Annotate(valid.error(), "dial tcp");
   }
   auto stream = http::ByteStream::Connect(clock_, address, options_, stop);
-  if (!stream) return tl::unexpected(stream.error());
+  if (!stream) return std::unexpected(stream.error());
   return std::make_unique<TcpConnection>(clock_, std::move(*stream), std::move(stop));
 }
 

@@ -43,7 +43,7 @@ class FlushProof {
                         "so check its log, remove the cause, and restart it");
       }
       if (step) step = PauseUnlessStopped(client_.clock(), kFlushRetryPause, client_.stop());
-      if (!step) return tl::unexpected(step.error());
+      if (!step) return std::unexpected(step.error());
     }
   }
 
@@ -51,7 +51,7 @@ class FlushProof {
   [[nodiscard]] ResponseResult Run() {
     auto first = Request(options_.accepts_one_flush ? options_.since : kSinceNever);
     if (!first || (options_.accepts_one_flush && (*first)->is_quick())) return first;
-    if (const Status read = (*first)->Discard(); !read) return tl::unexpected(read.error());
+    if (const Status read = (*first)->Discard(); !read) return std::unexpected(read.error());
     const bool has_flushed = (*first)->is_quick();
     if (has_flushed) {
       auto second = Request(options_.since);
@@ -75,9 +75,9 @@ class FlushProof {
                                              std::to_string(shard_.value()) + "; check its load");
       }
       const auto response = Request(since);
-      if (!response) return tl::unexpected(response.error());
+      if (!response) return std::unexpected(response.error());
       const auto names = (*response)->ReadNames();
-      if (!names) return tl::unexpected(names.error());
+      if (!names) return std::unexpected(names.error());
       // A flush writes sequence 1; a compaction gives its files a higher one.
       const auto is_new_flush = [&](const tsm::FileName& name) {
         return newest && name.generation > *newest && name.sequence == 1;
@@ -91,7 +91,7 @@ class FlushProof {
 
   [[nodiscard]] Status RequireListed() const {
     const auto listing = client_.ListShards(address_, kSilenceMax);
-    if (!listing) return tl::unexpected(listing.error());
+    if (!listing) return std::unexpected(listing.error());
     if (listing->contains(shard_)) return {};
     return Fail(ErrorCode::kNotFound,
                 "data node " + address_ + " does not list shard " + std::to_string(shard_.value()));

@@ -49,7 +49,7 @@ bool IsOnThisHost(const std::string& address) {
   if (!found) return false;
   const std::vector<std::string> own = HostsOfInterfaces();
   return std::ranges::any_of(*found, [&](const SocketAddress& each) {
-    return IsLoopback(each.ToString()) || std::ranges::count(own, HostOf(each.ToString())) > 0;
+    return IsLoopback(each.ToString()) || std::ranges::contains(own, HostOf(each.ToString()));
   });
 }
 

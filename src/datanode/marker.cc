@@ -36,10 +36,10 @@ Result<std::uint64_t> MeasureMarkerFiles(const Client& client, const std::string
   const auto stream = ShardStream::Open(
       client, address, PathOfMarker(epoch),
       {.proves_flush = false, .flush_patience = Duration::zero(), .confirms_end = false});
-  if (!stream) return tl::unexpected(stream.error());
+  if (!stream) return std::unexpected(stream.error());
   for (;;) {
     const auto next = (*stream)->Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     if (!next->has_value()) return (*stream)->tally().tsm_bytes;
   }
 }

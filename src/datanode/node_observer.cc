@@ -90,7 +90,7 @@ Result<Observed<T>> NodeObserver::Get(const NodePtr& node, Slot<T> Node::* which
     if (stop.stop_requested()) return Fail(ErrorCode::kClosed, "stopped");
     if (const Observed<T>* known = Find(*node, slot, since)) return *known;
     // Requests that arrived before a listing began share its failure.
-    if (!slot.failed.value && slot.failed.asked_at > arrived) return tl::unexpected(slot.error);
+    if (!slot.failed.value && slot.failed.asked_at > arrived) return std::unexpected(slot.error);
     const Instant now = clock_.Now();
     const std::uint64_t awaited = slot.running;
     if (awaited == 0 || now - slot.began > 2 * slot.took + kOverdueAfterExtra) break;
@@ -112,7 +112,7 @@ Result<Observed<T>> NodeObserver::Get(const NodePtr& node, Slot<T> Node::* which
   if (!response || !HasSucceeded(*seen.value)) {
     slot.failed = seen;
     slot.failed_until = Instant::min();
-    if (!response) return tl::unexpected(slot.error = response.error());
+    if (!response) return std::unexpected(slot.error = response.error());
     if (IsTooLarge(*seen.value)) slot.pause_until = now + seen.took * kPauseToCallRatio;
     slot.failed_until = std::max<Instant>(now + kFailedReadCacheTime, slot.pause_until);
   } else if (seen.asked_at >= slot.last.asked_at) {

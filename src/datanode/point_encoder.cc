@@ -48,7 +48,7 @@ std::string_view TakeUntil(char separator, std::string_view* text) {
   return taken;
 }
 
-tl::unexpected<Error> Unwritable(std::string_view key, std::string_view why) {
+std::unexpected<Error> Unwritable(std::string_view key, std::string_view why) {
   return Fail(ErrorCode::kInvalid, DescribeKey(key) + " cannot be copied: " + std::string(why));
 }
 

@@ -26,8 +26,7 @@ std::string_view TextInColumn(const boost::json::value& row, std::size_t column)
 /// each further statement.
 bool HasDelete(std::string_view query) {
   return query.starts_with("DELETE ") || query.starts_with("DROP ") ||
-         query.find("\nDELETE ") != std::string_view::npos ||
-         query.find("\nDROP ") != std::string_view::npos;
+         query.contains("\nDELETE ") || query.contains("\nDROP ");
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ struct ShardStream::State {
     const auto confirmation = RequestBackupAfterFlush(client, address, shard.id, again);
     if (confirmation) return (*confirmation)->Discard();
     if (confirmation.error().code != ErrorCode::kNotFound) {
-      return tl::unexpected(confirmation.error());
+      return std::unexpected(confirmation.error());
     }
     return Fail(ErrorCode::kUnavailable,
                 NameShardOnNode(shard.id, address) + " was removed while it was being read");
@@ -72,7 +72,7 @@ Result<std::unique_ptr<ShardStream>> ShardStream::Open(const Client& client,
                                                        const ShardPath& shard,
                                                        const StreamOptions& options) {
   auto response = RequestBackupAfterFlush(client, address, shard.id, options);
-  if (!response) return tl::unexpected(response.error());
+  if (!response) return std::unexpected(response.error());
   std::unique_ptr<State> state(new State{client, address, shard, options, std::move(*response)});
   return std::unique_ptr<ShardStream>(new ShardStream(std::move(state)));
 }
@@ -82,16 +82,16 @@ Result<std::optional<ShardFile>> ShardStream::Next() {
   std::optional<ShardFile> marked;
   for (;;) {
     const auto next = state_->tar.Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     const std::optional<tsm::TarEntry>& entry = *next;
     if (!entry) {
       const Status noted = marked ? state_->NoteLoneTombstone(std::move(*marked)) : Status();
-      return noted.and_then([&] { return state_->ConfirmEnd(); }).map([] {
+      return noted.and_then([&] { return state_->ConfirmEnd(); }).transform([] {
         return std::optional<ShardFile>();
       });
     }
     const auto parsed = state_->NameOf(*entry);
-    if (!parsed) return tl::unexpected(parsed.error());
+    if (!parsed) return std::unexpected(parsed.error());
     const std::optional<tsm::FileName>& name = *parsed;
     if (!name) continue;
     ShardFile file{{name->generation, name->sequence, false}, entry->size, entry->modified_ns, {}};
@@ -99,7 +99,7 @@ Result<std::optional<ShardFile>> ShardStream::Next() {
       file.tombstones = std::move(marked->tombstones);
     } else if (marked) {
       const Status noted = state_->NoteLoneTombstone(std::move(*marked));
-      if (!noted) return tl::unexpected(noted.error());
+      if (!noted) return std::unexpected(noted.error());
     }
     if (!name->is_tombstone) {
       state_->previous = name;

@@ -47,7 +47,7 @@ class SlowNode : public ::testing::Test, public Dialer {
       const auto is_due = [&] {
         return node_.clock_.Now() >= due_ && !(needs_lock && node_.is_locked_);
       };
-      return Await(patience, is_due).map([&] {
+      return Await(patience, is_due).transform([&] {
         const std::size_t count = response_.copy(into.data(), into.size());
         response_.erase(0, count);
         return count;

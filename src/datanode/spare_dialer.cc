@@ -58,7 +58,7 @@ class SpareDialer::TakenSpare final : public Connection {
       if (!got || has_responded_) return got;
       has_ended_ = true;
     }
-    return AwaitReplacement(deadline).map([] { return std::size_t{0}; });
+    return AwaitReplacement(deadline).transform([] { return std::size_t{0}; });
   }
   [[nodiscard]] std::optional<WallTime> certificate_expiry() const override {
     return connection_->certificate_expiry();
@@ -153,7 +153,7 @@ void SpareDialer::OpenAndHold(const SparePtr& spare) {
   if (connection) {
     spare->connection = std::move(*connection);
   } else {
-    spare->dialed = tl::unexpected(connection.error());
+    spare->dialed = std::unexpected(connection.error());
   }
   changed_.NotifyAll();
   static_cast<void>(changed_.WaitUntil(lock, clock_.Now() + kSpareLife, [&] {

@@ -193,7 +193,7 @@ class TarUpload final : public UploadWriter {
   bool was_closed_by_node_ = false;
 };
 
-tl::unexpected<Error> NotTakenIn(const std::string& address, const ShardPath& shard) {
+std::unexpected<Error> NotTakenIn(const std::string& address, const ShardPath& shard) {
   return Fail(ErrorCode::kPrecondition,
               "data node " + address + " did not accept the files of shard " +
                   std::to_string(shard.id.value()) + "; its log has the cause");
@@ -227,7 +227,7 @@ Result<FileTally> Transfer(const Client& client, const std::string& address, con
 
   auto connection =
       client.With(end.get_token()).Send(address, UploadRequest(shard.id) + Markers(shard));
-  if (!connection) return tl::unexpected(connection.error());
+  if (!connection) return std::unexpected(connection.error());
   TarUpload upload(**connection, shard, end.get_token());
   Status sent;
   CutCause cause = CutCause::kNone;
@@ -259,13 +259,13 @@ Result<FileTally> Transfer(const Client& client, const std::string& address, con
   }
   if (!sent) {
     if (!upload.was_closed_by_node()) abandon();
-    return tl::unexpected(sent.error());
+    return std::unexpected(sent.error());
   }
   std::array<char, 1> unused{};
   const std::chrono::seconds patience = upload.IndexingPatience();
   const auto closed = client.AwaitResponse(address, **connection, unused, patience, kPauseMax);
   if (closed || closed.error().code == ErrorCode::kUnavailable) return upload.files();
-  if (closed.error().code != ErrorCode::kTimeout) return tl::unexpected(closed.error());
+  if (closed.error().code != ErrorCode::kTimeout) return std::unexpected(closed.error());
   return Fail(ErrorCode::kUnknownOutcome,
               "data node " + address + " has not opened shard " + std::to_string(shard.id.value()) +
                   " within " + std::to_string(patience.count()) +
@@ -277,10 +277,11 @@ Result<std::optional<FileTally>> StreamedFiles(const Client& client, const std::
                                                ShardId shard,
                                                std::int64_t since = StreamOptions().since) {
   const auto response = BackupResponse::Request(client, address, shard, since);
-  if (!response) return tl::unexpected(response.error());
+  if (!response) return std::unexpected(response.error());
   if (!*response) return std::nullopt;
   FileTally files;
-  return (*response)->ReadNames(&files).map([&](const auto&) { return std::optional(files); });
+  return (*response)->ReadNames(&files).transform(
+      [&](const auto&) { return std::optional(files); });
 }
 
 /// Whether the node has reopened the shard (see Markers()), and has found all files. It ignores an
@@ -288,13 +289,14 @@ Result<std::optional<FileTally>> StreamedFiles(const Client& client, const std::
 Result<bool> HasOpened(const Client& client, const std::string& address, ShardId shard,
                        const FileTally& sent, const UploadGuard& guard) {
   if (sent.tsm_bytes < guard.listed_bytes) {
-    return StreamedFiles(client, address, shard).map([&](const std::optional<FileTally>& files) {
-      return files && files->tsm_bytes == sent.tsm_bytes;
-    });
+    return StreamedFiles(client, address, shard)
+        .transform([&](const std::optional<FileTally>& files) {
+          return files && files->tsm_bytes == sent.tsm_bytes;
+        });
   }
   const Result<bool> is_reopened = StreamsShard(client, address, shard);
   if (!is_reopened.value_or(false)) return is_reopened;
-  return client.ListShards(address, kSilenceMax).map([&](const auto& listing) {
+  return client.ListShards(address, kSilenceMax).transform([&](const auto& listing) {
     return listing.contains(shard) && IsExactSize(listing.at(shard).size_bytes, sent.tsm_bytes);
   });
 }
@@ -335,7 +337,7 @@ Status UploadShard(const Client& client, const std::string& address, const Shard
   const bool fills = empty == EmptyCopy::kFill;
   const auto earlier =
       StreamedFiles(client, address, shard.id, fills ? StreamOptions().since : kSinceNever);
-  if (!earlier) return tl::unexpected(earlier.error());
+  if (!earlier) return std::unexpected(earlier.error());
   const std::optional<FileTally>& copy = *earlier;
   if (copy && (!fills || copy->count > 0)) {
     return Fail(ErrorCode::kExists, "data node " + address + " already has a copy of shard " +
@@ -351,7 +353,7 @@ Status UploadShard(const Client& client, const std::string& address, const Shard
       Transfer(client, address, shard, send, guard).and_then([&](const FileTally& sent) {
         return HasOpened(client, address, shard.id, sent, guard);
       });
-  if (!has_opened) return tl::unexpected(has_opened.error());
+  if (!has_opened) return std::unexpected(has_opened.error());
   if (!*has_opened) return NotTakenIn(address, shard);
   return {};
 }
@@ -360,10 +362,10 @@ Status ReopenShard(const Client& client, const std::string& address, ShardId sha
                    std::uint64_t series) {
   const Duration patience = kReopenPatience + TimeForSeries(series, kReopenPatiencePerSeries);
   const auto connection = client.Send(address, UploadRequest(shard).append(tsm::TarEndMark()));
-  if (!connection) return tl::unexpected(connection.error());
+  if (!connection) return std::unexpected(connection.error());
   std::array<char, 1> unused{};
   const auto closed = client.AwaitResponse(address, **connection, unused, patience);
-  if (!closed) return tl::unexpected(closed.error());
+  if (!closed) return std::unexpected(closed.error());
   return {};
 }
 

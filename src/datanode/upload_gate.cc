@@ -35,7 +35,9 @@ Result<UploadGate::Lease> UploadGate::BlockUploads(const Client& client,
     ++nodes_[address].holds;
   }
   Lease lease = LeaseOn(address, &Node::holds);
-  return Await(client, [&] { return nodes_[address].uploads == 0; }).map([&] { return lease; });
+  return Await(client, [&] { return nodes_[address].uploads == 0; }).transform([&] {
+    return lease;
+  });
 }
 
 Result<UploadGate::Lease> UploadGate::BeginUpload(const Client& client,
@@ -46,7 +48,7 @@ Result<UploadGate::Lease> UploadGate::BeginUpload(const Client& client,
     ++node.uploads;
     return true;
   };
-  return Await(client, begin).map([&] { return LeaseOn(address, &Node::uploads); });
+  return Await(client, begin).transform([&] { return LeaseOn(address, &Node::uploads); });
 }
 
 }  // namespace almanac::datanode

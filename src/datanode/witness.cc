@@ -46,7 +46,7 @@ struct Witness::Copy {
   ShardId shard;
 
   [[nodiscard]] std::string name() const { return NameShardOnNode(shard, address); }
-  [[nodiscard]] tl::unexpected<Error> NotLoaded(const std::string& what) const {
+  [[nodiscard]] std::unexpected<Error> NotLoaded(const std::string& what) const {
     return Fail(ErrorCode::kPrecondition,
                 name() + " has opened without " + what + "; check that node's log, and restart it");
   }
@@ -74,7 +74,7 @@ Result<std::shared_ptr<const HeldShards>> Witness::List(const Client& client,
                                                         const std::string& address, Instant since) {
   return BlockUploadsFor(NodeObserver::Report::kListing, client, address, since)
       .and_then([&](const auto& /*hold*/) { return nodes_.List(address, since, client.stop()); })
-      .map([](const auto& seen) { return seen.value; });
+      .transform([](const auto& seen) { return seen.value; });
 }
 
 Result<std::shared_ptr<const NodeStatistics>> Witness::Read(const Client& client,
@@ -82,7 +82,7 @@ Result<std::shared_ptr<const NodeStatistics>> Witness::Read(const Client& client
                                                             Instant since) {
   return BlockUploadsFor(NodeObserver::Report::kStatistics, client, address, since)
       .and_then([&](const auto& /*hold*/) { return nodes_.Read(address, since, client.stop()); })
-      .map([](const auto& seen) { return seen.value; });
+      .transform([](const auto& seen) { return seen.value; });
 }
 
 Result<std::shared_ptr<const NodeStatistics>> Witness::ReadStatisticsWithShard(
@@ -96,7 +96,7 @@ Result<std::shared_ptr<const NodeStatistics>> Witness::ReadStatisticsWithShard(
 
 Result<HeldShard> Witness::FindInListing(const Copy& copy, Instant since) {
   const auto listing = List(copy.client, copy.address, since);
-  if (!listing) return tl::unexpected(listing.error());
+  if (!listing) return std::unexpected(listing.error());
   const auto found = (*listing)->find(copy.shard);
   if (found == (*listing)->end()) {
     return Fail(ErrorCode::kNotFound, "data node " + copy.address + " does not list shard " +
@@ -115,7 +115,7 @@ Status Witness::EnsureSafeToFlush(const Client& client, const std::string& addre
   // been reopened or replaced since.
   for (const Instant since : {kThisIncarnation, kNow}) {
     const auto statistics = Read(client, address, since);
-    if (!statistics) return tl::unexpected(statistics.error());
+    if (!statistics) return std::unexpected(statistics.error());
     if (!HasUnloadedFiles(history, **statistics, shard)) return {};
   }
   return Copy{client, address, shard}.NotLoaded("its files");
@@ -125,7 +125,7 @@ Status Witness::ReopenIfInDoubt(const Client& client, const std::string& address
                                 Instant since) {
   for (const Instant after : {since, kNow}) {
     const auto statistics = Read(client, address, after);
-    if (!statistics) return tl::unexpected(statistics.error());
+    if (!statistics) return std::unexpected(statistics.error());
     const ShardCounters* counters = (*statistics)->Find(shard);
     if (counters == nullptr) return {};
     if (!MayBePartlyLoaded(*counters) &&
@@ -142,7 +142,7 @@ Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
                             copy.name() + " may have opened without its points, and reopening it " +
                                 "failed; check that node's log, and restart it");
   const Result<UploadGate::Lease> hold = uploads_.BlockUploads(copy.client, copy.address);
-  if (!hold) return tl::unexpected(hold.error());
+  if (!hold) return std::unexpected(hold.error());
   // Reopening a copy while a delete runs can deadlock the node.
   if (IsAnyNodeDeleting(copy.client, nodes_.nodes())) {
     return Fail(ErrorCode::kUnavailable,
@@ -161,7 +161,7 @@ Status Witness::Reopen(const Copy& copy, const NodeStatistics& statistics) {
   }
   // This also replaces the cached listing, which no longer describes the copy.
   if (const auto listed = FindInListing(copy, kNow); !listed) {
-    return tl::unexpected(listed.error());
+    return std::unexpected(listed.error());
   }
   const std::optional<ShardCounters> counters = ReadCounters(copy.client, copy.address, copy.shard);
   if (!counters || !WasReopened(*counters)) return failure;
@@ -184,11 +184,11 @@ Result<StreamConfirmation> Witness::Confirm(const Client& client, const std::str
   if (!confirmation || !confirmation->is_whole() || claim.files.count > 0) return confirmation;
   // The node may have restarted since the check before the stream.
   if (Status loaded = EnsureSafeToFlush(client, address, shard); !loaded) {
-    return tl::unexpected(loaded.error());
+    return std::unexpected(loaded.error());
   }
   if (!claim.expects_files && !histories_(address, shard).has_had_files) return confirmation;
   const auto statistics = Read(client, address, kThisIncarnation);
-  if (!statistics) return tl::unexpected(statistics.error());
+  if (!statistics) return std::unexpected(statistics.error());
   if ((*statistics)->is_listed()) return confirmation;
   return StreamConfirmation(
       StreamConfirmation::Kind::kUnconfirmed,
@@ -206,17 +206,17 @@ Result<StreamConfirmation> Witness::Compare(const Copy& copy, const StreamToConf
   if (claim.since < began && !(listed && AgreesWithListing(files, *listed))) {
     listed = FindInListing(copy, began);
   }
-  if (!listed) return tl::unexpected(listed.error());
+  if (!listed) return std::unexpected(listed.error());
   if (AgreesWithListing(files, *listed)) return whole;
 
   if (claim.may_wait) {
     const Duration pause =
         nodes_.PauseBefore(NodeObserver::Report::kStatistics, copy.address, began);
     const Status paused = PauseUnlessStopped(copy.client.clock(), pause, copy.client.stop());
-    if (!paused) return tl::unexpected(paused.error());
+    if (!paused) return std::unexpected(paused.error());
   }
   const auto statistics = Read(copy.client, copy.address, began);
-  if (!statistics) return tl::unexpected(statistics.error());
+  if (!statistics) return std::unexpected(statistics.error());
   if (!(*statistics)->is_listed()) {
     return CompareWithoutStatistics(copy, files, *listed, (*statistics)->handoff.reason);
   }
@@ -240,13 +240,13 @@ Result<StreamConfirmation> Witness::CompareWithoutStatistics(const Copy& copy,
     });
   };
   Result<HeldShard> again = flush_and_list();
-  if (!again) return tl::unexpected(again.error());
+  if (!again) return std::unexpected(again.error());
   const bool is_at_rest =
       again->size_bytes == listed.size_bytes && again->last_modified == listed.last_modified;
   if (is_at_rest) {
     // A log whose points were deleted stays in the listed size until the next write and flush.
     again = copy.client.WriteShard(copy.address, copy.shard, {}).and_then(flush_and_list);
-    if (!again) return tl::unexpected(again.error());
+    if (!again) return std::unexpected(again.error());
     if (AgreesWithListing(files, *again))
       return StreamConfirmation(StreamConfirmation::Kind::kWhole, "");
   }

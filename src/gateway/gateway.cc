@@ -59,9 +59,8 @@ void Gateway::UpdateListeners() {
   for (const HostPort& address : options_.listen) {
     const Status listens = ListenForAskers(address).and_then([this](UniqueFd listener) {
       const int fd = listener.get();
-      return loop_.Watch(fd, Readiness::kReadable, [this, fd](Readiness) { Accept(fd); }).map([&] {
-        listeners_.push_back(std::move(listener));
-      });
+      return loop_.Watch(fd, Readiness::kReadable, [this, fd](Readiness) { Accept(fd); })
+          .transform([&] { listeners_.push_back(std::move(listener)); });
     });
     if (!listens) return RetryListening(listens.error());
   }

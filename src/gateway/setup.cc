@@ -29,13 +29,13 @@ Result<std::vector<HostPort>> FindListenAddresses(const std::string& list) {
         .and_then(
             [&](UniqueFd fd) { return LocalAddress(bound.emplace_back(std::move(fd)).get()); })
         .and_then([](const SocketAddress& local) { return ParseHostPort(local.ToString()); })
-        .map([&](const HostPort& numeric) { addresses.push_back(numeric); });
+        .transform([&](const HostPort& numeric) { addresses.push_back(numeric); });
   };
   std::istringstream texts(list.empty() ? "127.0.0.1:" + std::to_string(kDefaultGatewayPort)
                                         : list);
   for (std::string text; std::getline(texts, text, ',');) {
     const Status added = ParseFixedAddress(text).and_then(add);
-    if (!added) return tl::unexpected(added.error());
+    if (!added) return std::unexpected(added.error());
   }
   if (list.empty()) static_cast<void>(add({"::1", kDefaultGatewayPort}));  // IPv6 may be off.
   return addresses;
@@ -48,7 +48,7 @@ bool BindsAllAddresses(const HostPort& address) {
 /// Of a name's addresses, a data node binds the first one of IPv4.
 Result<SocketAddress> FindNodeAddress(HostPort address) {
   if (BindsAllAddresses(address)) address.host = "127.0.0.1";
-  return Resolve(address).map([](const std::vector<SocketAddress>& found) {
+  return Resolve(address).transform([](const std::vector<SocketAddress>& found) {
     const auto first = std::ranges::find(found, AF_INET, &SocketAddress::family);
     return first == found.end() ? found.at(0) : *first;
   });
@@ -68,7 +68,7 @@ Result<GatewayOptions> PrepareGateway(server::NodeConfig config, const std::stri
   if (!addresses) return Annotate(addresses.error(), "-listen");
   options.listen = std::move(*addresses);
   const HostPort target = ParseHostPort(address->ToString()).value_or(HostPort());
-  if (std::ranges::count(options.listen, target) > 0) {
+  if (std::ranges::contains(options.listen, target)) {
     return Fail(ErrorCode::kInvalid, "the gateway and the node cannot both listen on " +
                                          address->ToString() + "; change -listen or -node");
   }
@@ -82,7 +82,7 @@ Result<GatewayOptions> PrepareGateway(server::NodeConfig config, const std::stri
   options.tls = std::move(*server);
   // No other host can come between the two ends of a loopback connection.
   auto client = tls::ClientContext::Load({its.insecure_tls || IsLoopbackHost(target.host), ""});
-  if (!client) return tl::unexpected(client.error());
+  if (!client) return std::unexpected(client.error());
   options.node.tls = std::move(*client);
   options.node.prefers_tls_1_2 = IsLoopbackHost(target.host) && its.tls_policy.ciphers.empty() &&
                                  !its.tls_policy.min_version.ends_with("1.3");

@@ -64,7 +64,7 @@ void VerdictPoller::Update() {
 void VerdictPoller::FollowHint(const std::string& leader) {
   const Instant now = env_.clock.Now();
   const bool is_asked = !servers_.empty() && servers_.back() == leader;
-  if (is_asked || now < next_hint_at_ || std::ranges::count(listed_, leader) == 0) return;
+  if (is_asked || now < next_hint_at_ || !std::ranges::contains(listed_, leader)) return;
   next_hint_at_ = now + kBetweenHints;
   if (!leader_.empty()) lost_leader_ = std::exchange(leader_, "");
   hinted_ = leader;

@@ -39,7 +39,7 @@ bool PairsAsk(std::string_view text) {
     text.remove_prefix(std::min(pair.size() + 1, text.size()));
     const std::string_view name = pair.substr(0, pair.find('='));
     const std::string_view value = pair.substr(std::min(name.size() + 1, pair.size()));
-    const bool is_named = name.find('%') == std::string_view::npos
+    const bool is_named = !name.contains('%')
                               ? MentionsDryRun(name)
                               : MentionsDryRun(Unescape(name).value_or(std::string(name)));
     if (is_named && !MeansNo(value)) return true;

@@ -132,7 +132,7 @@ Result<RedirectTarget> ParseRedirect(std::string_view location, std::string_view
   location.remove_prefix(prefix.size());
   const std::size_t slash = location.find('/');
   const std::string_view address = location.substr(0, slash);
-  if (const auto parsed = ParseHostPort(address); !parsed) return tl::unexpected(parsed.error());
+  if (const auto parsed = ParseHostPort(address); !parsed) return std::unexpected(parsed.error());
   return RedirectTarget{std::string(address), slash == std::string_view::npos
                                                   ? "/"
                                                   : std::string(location.substr(slash))};

@@ -29,7 +29,7 @@ constexpr RaftId kSelf(1);
 
 Status CheckIsNew(FileSystem& files, const store::MetaDirectory& directory) {
   const auto stored = store::NodeFile(files, directory.path()).Load();
-  if (!stored) return tl::unexpected(stored.error());
+  if (!stored) return std::unexpected(stored.error());
   const NodeState state = stored->value_or(NodeIdentity{}).state;
   if (state == NodeState::kRemoved) return {};
   if (state != NodeState::kNew) {
@@ -39,7 +39,7 @@ Status CheckIsNew(FileSystem& files, const store::MetaDirectory& directory) {
   }
   const std::string& raft_path = directory.raft_path();
   const auto has_run = raft::HasMemberRun(files, raft_path);
-  if (!has_run) return tl::unexpected(has_run.error());
+  if (!has_run) return std::unexpected(has_run.error());
   if (!*has_run) return {};
   return Fail(ErrorCode::kPrecondition, raft_path +
                                             " holds the Raft state of a member whose node.json is "
@@ -120,9 +120,9 @@ std::string SummarizeMetadata(const model::PublicState& state) {
 
 Result<wire::Backup> ReadBackupFile(FileSystem& files, const std::string& path) {
   const auto bytes = ReadNamedFile(files, path, kImportBytesMax);
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   return wire::DecodeBackup(*bytes, path).and_then([&](wire::Backup backup) {
-    return CheckChecksumFile(files, path, *bytes).map([&] { return std::move(backup); });
+    return CheckChecksumFile(files, path, *bytes).transform([&] { return std::move(backup); });
   });
 }
 
@@ -139,7 +139,7 @@ Status CheckImportTarget(const ImportTarget& target, const OfflineEnvironment& e
   }
   const auto directory = OpenOffline(files, target.meta_directory, "import");
   const Status checked =
-      directory ? CheckIsNew(files, **directory) : Status(tl::unexpected(directory.error()));
+      directory ? CheckIsNew(files, **directory) : Status(std::unexpected(directory.error()));
   // A directory that needs a write here is new, or is left from an interrupted import or wipe.
   return !checked && checked.error().code == ReadOnlyFiles::kRefused ? Status{} : checked;
 }
@@ -148,7 +148,7 @@ Status Import(wire::Backup backup, const ImportTarget& target,
               const OfflineEnvironment& environment) {
   if (Status is_set = CheckClockIsSet(environment.clock); !is_set) return is_set;
   const auto directory = OpenOffline(environment.files, target.meta_directory, "import");
-  if (!directory) return tl::unexpected(directory.error());
+  if (!directory) return std::unexpected(directory.error());
   if (Status is_new = CheckIsNew(environment.files, **directory); !is_new) return is_new;
   auto cluster =
       NewCluster(std::move(backup.state), target, environment.clock.WallNow(), environment.random);

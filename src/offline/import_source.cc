@@ -53,7 +53,7 @@ std::string UnconfirmedWarning(const std::string& source, MetaIndex index) {
          std::string(kFindLeader) + ".";
 }
 
-tl::unexpected<Error> StillWritable(const std::string& reason) {
+std::unexpected<Error> StillWritable(const std::string& reason) {
   return Fail(ErrorCode::kPrecondition,
               "the old cluster can still accept writes, which the import would lose: " + reason +
                   "; stop every old meta server except the leader, then import from the leader. If "
@@ -112,9 +112,9 @@ Result<std::string> ImportSource::Get(const std::string& path) {
 
 Result<model::PublicState> ImportSource::Read() {
   const auto body = Get("/?index=0");
-  if (!body) return tl::unexpected(body.error());
+  if (!body) return std::unexpected(body.error());
   auto backup = wire::DecodeBackup(*body, "the response of " + options_.address);
-  if (!backup) return tl::unexpected(backup.error());
+  if (!backup) return std::unexpected(backup.error());
   return std::move(backup->state);
 }
 
@@ -122,7 +122,7 @@ Result<wire::Backup> ImportSource::WithExtras(model::PublicState state) {
   std::string bytes;
   if (is_almanac_) {
     auto response = Send(options_.address, "/backup-extras", kSourceTimeout);
-    if (!response) return tl::unexpected(response.error());
+    if (!response) return std::unexpected(response.error());
     if (response->status != 200 && response->status != 404) {
       return Fail(ErrorCode::kUnavailable, options_.address +
                                                " responded to GET /backup-extras with status " +
@@ -134,13 +134,13 @@ Result<wire::Backup> ImportSource::WithExtras(model::PublicState state) {
   if (!extras) return Annotate(extras.error(), options_.address);
   wire::Backup backup{std::move(state), std::move(*extras)};
   const Status fits = wire::RehearseBackup(backup, "the response of " + options_.address);
-  if (!fits) return tl::unexpected(fits.error());
+  if (!fits) return std::unexpected(fits.error());
   return backup;
 }
 
 Result<ImportSource::Role> ImportSource::ReadRole() {
   const auto body = Get("/status");
-  if (!body) return tl::unexpected(body.error());
+  if (!body) return std::unexpected(body.error());
   const auto status = http::ReadFirstJson(*body, {});
   if (!status || !status->is_object() ||
       http::JsonText(status->get_object(), "nodeType") != "meta") {
@@ -154,9 +154,9 @@ Result<ImportSource::Role> ImportSource::ReadRole() {
 Result<ImportSource::Survey> ImportSource::Probe() {
   // Read the role first: a server forgets its leader about a second after the last contact.
   auto role = ReadRole();
-  if (!role) return tl::unexpected(role.error());
+  if (!role) return std::unexpected(role.error());
   auto state = Read();
-  if (!state) return tl::unexpected(state.error());
+  if (!state) return std::unexpected(state.error());
   Survey survey;
   survey.state = std::move(*state);
   survey.role = std::move(*role);
@@ -197,7 +197,7 @@ Status ImportSource::CheckIsNewest(const Survey& survey) const {
 
 Result<ImportSource::Reading> ImportSource::Preview() {
   auto survey = Probe();
-  if (!survey) return tl::unexpected(survey.error());
+  if (!survey) return std::unexpected(survey.error());
   const model::NodeList& servers = *survey->state.meta_nodes;
   const std::string leader = HttpAddressOf(servers, survey->role.leader);
   std::string advice;
@@ -207,7 +207,7 @@ Result<ImportSource::Reading> ImportSource::Preview() {
         "then import with -force.";
   } else if (2 * survey->running <= servers.nodes.size()) {
     if (const Status newest = CheckIsNewest(*survey); !newest) {
-      return tl::unexpected(newest.error());
+      return std::unexpected(newest.error());
     }
     advice = "The old cluster has no quorum: " + CountRunning(survey->running, servers) + ".";
     if (survey->role.leader != survey->role.self) {
@@ -226,7 +226,7 @@ Result<ImportSource::Reading> ImportSource::Preview() {
 
 Result<ImportSource::Reading> ImportSource::ReadFinal() {
   auto survey = Probe();
-  if (!survey) return tl::unexpected(survey.error());
+  if (!survey) return std::unexpected(survey.error());
   const model::NodeList servers = *survey->state.meta_nodes;
   // A majority without a leader is in an election, and will accept writes again.
   if (2 * survey->running > servers.nodes.size()) {
@@ -239,14 +239,14 @@ Result<ImportSource::Reading> ImportSource::ReadFinal() {
           role = ReadRole();
           return !role || role->leader.empty();
         });
-    if (!role) return tl::unexpected(role.error());
+    if (!role) return std::unexpected(role.error());
     if (!has_ended) return StillWritable(HttpAddressOf(servers, role->leader) + " is its leader");
     // The first read may predate the last write.
     auto state = Read();
-    if (!state) return tl::unexpected(state.error());
+    if (!state) return std::unexpected(state.error());
     survey->state = std::move(*state);
   }
-  if (const Status newest = CheckIsNewest(*survey); !newest) return tl::unexpected(newest.error());
+  if (const Status newest = CheckIsNewest(*survey); !newest) return std::unexpected(newest.error());
   const bool was_leader = survey->role.leader == survey->role.self;
   std::string advice = was_leader ? "" : UnconfirmedWarning(options_.address, survey->state.index);
   return Reading{std::move(survey->state), std::move(advice)};

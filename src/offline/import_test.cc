@@ -51,7 +51,7 @@ class ImportTest : public OfflineTest {
 
   [[nodiscard]] Status Run(FileSystem& files) {
     auto state = ReadBackupFile(files, kFile);
-    if (!state) return tl::unexpected(state.error());
+    if (!state) return std::unexpected(state.error());
     if (Status checked = Check(files); !checked) return checked;
     return Import(std::move(*state), {kMeta, "n1:8091", "n1:8089"},
                   OfflineEnvironment{files, clock_, random_, caller_, kSegmentBytes});

@@ -17,7 +17,7 @@ Result<std::unique_ptr<store::MetaDirectory>> OpenOffline(FileSystem& files,
                                                           const std::string& meta_directory,
                                                           std::string_view command) {
   if (store::MetaDirectory::IsAnotherUsers(files, meta_directory)) {
-    return tl::unexpected(BelongsToAnother(meta_directory, command));
+    return std::unexpected(BelongsToAnother(meta_directory, command));
   }
   auto directory = store::MetaDirectory::Open(files, meta_directory);
   if (!directory && directory.error().code == ErrorCode::kUnavailable) {

@@ -46,7 +46,7 @@ class ReadOnlyFiles final : public FileSystem {
   Status SyncDirectory(const std::string& /*path*/) override { return {}; }
 
  private:
-  static tl::unexpected<Error> Refuse(const std::string& path) {
+  static std::unexpected<Error> Refuse(const std::string& path) {
     return Fail(kRefused, path + ": a dry run changes no file");
   }
 

@@ -40,12 +40,12 @@ class RecoverRun {
 
   [[nodiscard]] Status Run() {
     const auto loaded = LoadIdentity();
-    if (!loaded) return tl::unexpected(loaded.error());
+    if (!loaded) return std::unexpected(loaded.error());
     const NodeIdentity& identity = *loaded;
     const auto begun = recovery_file_.Load();
-    if (!begun) return tl::unexpected(begun.error());
+    if (!begun) return std::unexpected(begun.error());
     const auto state = raft::ReadStoppedMember(environment_.files, directory_.raft_path(), store_);
-    if (!state) return tl::unexpected(state.error());
+    if (!state) return std::unexpected(state.error());
     view_ = store_.view();
     if (*begun && state->snapshot.index == (*begun)->index &&
         state->snapshot.term == (*begun)->term) {
@@ -71,7 +71,7 @@ class RecoverRun {
 
   [[nodiscard]] Result<NodeIdentity> LoadIdentity() const {
     const auto stored = node_file_.Load();
-    if (!stored) return tl::unexpected(stored.error());
+    if (!stored) return std::unexpected(stored.error());
     const NodeIdentity identity = stored->value_or(NodeIdentity{});
     if (identity.state == NodeState::kMember || identity.state == NodeState::kJoining)
       return identity;
@@ -173,7 +173,7 @@ class RecoverRun {
     if (const auto opened =
             raft::OpenMemberFiles(environment_.files, directory_.raft_path(), FileOptions());
         !opened) {
-      return tl::unexpected(opened.error());
+      return std::unexpected(opened.error());
     }
     identity.state = NodeState::kMember;
     identity.group = recovery.group;
@@ -201,7 +201,7 @@ class RecoverRun {
 Status Recover(const std::string& meta_directory, const OfflineEnvironment& environment) {
   const std::string marker = JoinPath(meta_directory, store::MetaDirectory::kMarkerName);
   const auto found = environment.files.Stat(marker);
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   if (found->kind != FileKind::kFile) {
     return Fail(ErrorCode::kNotFound,
                 meta_directory + " is not the meta directory of a server (it has no file " +
@@ -209,7 +209,7 @@ Status Recover(const std::string& meta_directory, const OfflineEnvironment& envi
                     "); check dir in [meta]. Nothing has been changed");
   }
   const auto directory = OpenOffline(environment.files, meta_directory, "recover");
-  if (!directory) return tl::unexpected(directory.error());
+  if (!directory) return std::unexpected(directory.error());
   return RecoverRun(**directory, environment).Run();
 }
 

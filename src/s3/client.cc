@@ -85,7 +85,7 @@ std::string Client::UrlOf(std::string_view key) const {
   return "s3://" + settings_.bucket + "/" + std::string(key);
 }
 
-tl::unexpected<Error> Client::Failure(const Call& call, const std::string& cause) const {
+std::unexpected<Error> Client::Failure(const Call& call, const std::string& cause) const {
   return Fail(ErrorCode::kUnavailable,
               "cannot " + call.action + " " + UrlOf(call.object) + ": " + cause);
 }
@@ -130,7 +130,7 @@ Result<Client::Reply> Client::Send(const Call& call, const CallOptions& options)
   Duration pause = kFirstPause;
   for (std::uint64_t attempt = 1;; ++attempt) {
     Result<std::string> body = call.body ? call.body() : std::string();
-    if (!body) return tl::unexpected(body.error());
+    if (!body) return std::unexpected(body.error());
     const std::size_t bytes = body->size() + call.download_bytes;
     Settings current = settings_;
     if (current.credential_process) {
@@ -141,7 +141,7 @@ Result<Client::Reply> Client::Send(const Call& call, const CallOptions& options)
     http::ClientRequest request = Sign(current, call.request, std::move(*body), clock_.WallNow());
     if (const Status permitted = options.before_attempt ? options.before_attempt() : Status();
         !permitted) {
-      return tl::unexpected(permitted.error());
+      return std::unexpected(permitted.error());
     }
     request.deadline = clock_.Now() + call.time + std::chrono::seconds(bytes / kBytesPerSecondMin);
     request.max_response_bytes = std::max(call.download_bytes, kXmlBytesMax);
@@ -165,8 +165,8 @@ Result<Client::Reply> Client::Send(const Call& call, const CallOptions& options)
       reply.code = reply.xml.TextOf("Code");
       if (!reply.code.empty() && reply.code == call.tolerated_code) return reply;
       if (status == 416 && call.download_bytes > 0) return reply;
-      is_transient = is_ok || std::ranges::count(kTransientStatuses, status) > 0 ||
-                     std::ranges::count(kTransientCodes, reply.code) > 0;
+      is_transient = is_ok || std::ranges::contains(kTransientStatuses, status) ||
+                     std::ranges::contains(kTransientCodes, reply.code);
       cause = is_ok && reply.code.empty()
                   ? "the response of " + settings_.host + " is incomplete, or is not that of S3"
                   : DescribeRefusal(reply, current.credentials) + AdviceFor(call, reply);
@@ -197,7 +197,7 @@ Result<Listing> Client::List(const std::string& prefix, const CallOptions& optio
   std::set<std::string> tokens{""};
   while (tokens.size() <= kPagesMax) {
     const Result<Reply> reply = Send(call, options);
-    if (!reply) return tl::unexpected(reply.error());
+    if (!reply) return std::unexpected(reply.error());
     const XmlElement& xml = reply->xml;
     for (const XmlElement* entry : xml.All("Contents")) {
       std::string key = entry->TextOf("Key");
@@ -229,7 +229,7 @@ Result<Range> Client::Get(const std::string& key, std::uint64_t offset, std::siz
                   .tolerated_code = "NoSuchKey",
                   .download_bytes = size};
   Result<Reply> reply = Send(call, {});
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   if (reply->code == call.tolerated_code)
     return Fail(ErrorCode::kNotFound, UrlOf(key) + " does not exist");
   http::ClientResponse& response = reply->response;
@@ -258,7 +258,7 @@ Result<bool> Client::IsCold(const std::string& key, std::string_view storage_cla
                   .object = key,
                   .request = {.key = key, .headers = {{"range", "bytes=0-0"}}},
                   .tolerated_code = kColdObjectCode};
-  return Send(call, {}).map([](const Reply& reply) {
+  return Send(call, {}).transform([](const Reply& reply) {
     const auto has = [&](std::string_view name) {
       return reply.response.headers.Get(name).has_value();
     };
@@ -268,13 +268,13 @@ Result<bool> Client::IsCold(const std::string& key, std::string_view storage_cla
 
 Status Client::Put(const std::string& key, const Body& body, const CallOptions& options) {
   const Call call{"write", key, {"PUT", key, {}, settings_.encryption_headers}, body};
-  return Send(call, options).map([](auto&&) {});
+  return Send(call, options).transform([](auto&&) {});
 }
 
 Status Client::Delete(const std::string& key, const CallOptions& options) {
   const Call call{
       .action = "delete", .object = key, .request = {"DELETE", key}, .tolerated_code = "NoSuchKey"};
-  return Send(call, options).map([](auto&&) {});
+  return Send(call, options).transform([](auto&&) {});
 }
 
 Result<Upload> Client::BeginUpload(const std::string& key) {
@@ -282,7 +282,7 @@ Result<Upload> Client::BeginUpload(const std::string& key) {
                   .object = key,
                   .request = {"POST", key, {{"uploads", ""}}, settings_.encryption_headers},
                   .required_element = "InitiateMultipartUploadResult"};
-  return Send(call, {}).map(
+  return Send(call, {}).transform(
       [&key](const Reply& reply) { return Upload{key, reply.xml.TextOf("UploadId")}; });
 }
 
@@ -294,7 +294,7 @@ Result<std::string> Client::PutPart(const Upload& upload, std::size_t number, co
       {"PUT", upload.key, {{"partNumber", std::to_string(number)}, {"uploadId", upload.id}}},
       body};
   const Result<Reply> reply = Send(call, options);
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   const std::optional<std::string_view> etag = reply->response.headers.Get("ETag");
   if (!etag) return Failure(call, "the response to a part has no ETag");
   return std::string(*etag);
@@ -321,9 +321,10 @@ Status Client::CompleteUpload(const Upload& upload, const std::vector<std::strin
   // NoSuchUpload can mean that an attempt without a response has succeeded. The object's size shows
   // whether it has, and also reveals a server that has dropped a part.
   const Result<Reply> reply = Send(call, options);
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   const Result<Range> stored = Get(upload.key, 0, 1);
-  if (!stored && stored.error().code != ErrorCode::kNotFound) return tl::unexpected(stored.error());
+  if (!stored && stored.error().code != ErrorCode::kNotFound)
+    return std::unexpected(stored.error());
   if (stored && stored->object_size == size) return {};
   return Failure(call, "the server has lost the upload, or a part of it");
 }
@@ -333,7 +334,7 @@ Status Client::AbortUpload(const Upload& upload, const CallOptions& options) {
                   .object = upload.key,
                   .request = {"DELETE", upload.key, {{"uploadId", upload.id}}},
                   .tolerated_code = "NoSuchUpload"};
-  return Send(call, options).map([](auto&&) {});
+  return Send(call, options).transform([](auto&&) {});
 }
 
 Result<std::vector<Upload>> Client::ListUploads(const std::string& prefix) {
@@ -345,7 +346,7 @@ Result<std::vector<Upload>> Client::ListUploads(const std::string& prefix) {
   std::set<std::pair<std::string, std::string>> markers{{"", ""}};
   while (markers.size() <= kPagesMax) {
     const Result<Reply> reply = Send(call, {});
-    if (!reply) return tl::unexpected(reply.error());
+    if (!reply) return std::unexpected(reply.error());
     const XmlElement& xml = reply->xml;
     for (const XmlElement* entry : xml.All("Upload")) {
       Upload upload{entry->TextOf("Key"), entry->TextOf("UploadId")};

@@ -103,7 +103,7 @@ class Client {
   [[nodiscard]] std::string DescribeRefusal(const Reply& reply,
                                             const Credentials& credentials) const;
   [[nodiscard]] std::string AdviceFor(const Call& call, const Reply& reply) const;
-  [[nodiscard]] tl::unexpected<Error> Failure(const Call& call, const std::string& cause) const;
+  [[nodiscard]] std::unexpected<Error> Failure(const Call& call, const std::string& cause) const;
 
   const Clock& clock_;
   Random& random_;

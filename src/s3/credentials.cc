@@ -70,7 +70,7 @@ std::string AdviceForRefusedKeys(const Credentials& credentials) {
 
 Status ProcessCredentials::Renew(WallTime now) {
   const Result<std::string> output = run_();
-  if (!output) return tl::unexpected(output.error());
+  if (!output) return std::unexpected(output.error());
   const auto json = http::ParseJsonObject(*output);
   Credentials keys{http::JsonText(json, "AccessKeyId"), http::JsonText(json, "SecretAccessKey"),
                    http::JsonText(json, "SessionToken")};

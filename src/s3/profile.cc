@@ -88,7 +88,7 @@ Result<Sections> ReadSections(const http::VariableReader& variable, FileSystem& 
     if (!exists || variable("HOME").empty()) return Sections();
   }
   const auto bytes = ReadNamedFile(files, path, kSettingsFileBytesMax);
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   const Result<std::string> text = DecodeSavedText(*bytes);
   if (!text) return Annotate(text.error(), path);
   return ParseSections(*text);
@@ -98,9 +98,9 @@ Result<Sections> ReadSections(const http::VariableReader& variable, FileSystem& 
 
 Result<Section> ReadProfile(const http::VariableReader& variable, FileSystem& files) {
   auto keys = ReadSections(variable, files, "AWS_SHARED_CREDENTIALS_FILE", "credentials");
-  if (!keys) return tl::unexpected(keys.error());
+  if (!keys) return std::unexpected(keys.error());
   auto config = ReadSections(variable, files, "AWS_CONFIG_FILE", "config");
-  if (!config) return tl::unexpected(config.error());
+  if (!config) return std::unexpected(config.error());
   const char* const chooser =
       variable("AWS_PROFILE").empty() ? "AWS_DEFAULT_PROFILE" : "AWS_PROFILE";
   const std::string name = variable(chooser).empty() ? "default" : variable(chooser);

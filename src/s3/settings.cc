@@ -167,7 +167,7 @@ Result<Location> ParseLocation(std::string_view text) {
 Result<Settings> ReadSettings(const std::string& bucket, const http::VariableReader& variable,
                               FileSystem& files, const ProgramRunner& run) {
   Result<Section> read = ReadProfile(variable, files);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   Section& profile = *read;
   Settings settings;
   settings.bucket = bucket;
@@ -193,7 +193,7 @@ Result<Settings> ReadSettings(const std::string& bucket, const http::VariableRea
       .and_then([&] { return ChooseEncryption(variable, &settings); })
       .and_then([&] { return ParseEndpoint(FirstNonEmptyOf({endpoint, amazon}), &settings); })
       .and_then([&] { return AddressBucket(variable, profile, endpoint.empty(), &settings); })
-      .map([&] { return std::move(settings); });
+      .transform([&] { return std::move(settings); });
 }
 
 }  // namespace almanac::s3

@@ -54,7 +54,7 @@ constexpr std::string_view kMarkerAdvice =
     "; if this is the meta directory, copy almanac.meta from another server (it is the same on "
     "all servers)";
 
-tl::unexpected<Error> Refuse(std::string message) {
+std::unexpected<Error> Refuse(std::string message) {
   return Fail(ErrorCode::kPrecondition, std::move(message));
 }
 
@@ -66,7 +66,7 @@ std::string ParentOf(const std::string& path) {
 /// Creates what is missing of `path`, durably, parents first.
 Status MakeMissing(FileSystem& files, const std::string& path) {
   const auto status = files.Stat(path);
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   if (status->kind != FileKind::kNone) return {};
   const std::string parent = ParentOf(path);
   if (!parent.empty()) {
@@ -77,14 +77,14 @@ Status MakeMissing(FileSystem& files, const std::string& path) {
   }
   if (parent.empty()) return files.SyncDirectory(path.starts_with('/') ? "/" : ".");
   const auto above = files.Stat(parent);
-  if (!above) return tl::unexpected(above.error());
+  if (!above) return std::unexpected(above.error());
   // What is above the meta directory may be a link, and only what it leads to can be synced.
   return files.SyncDirectory(above->kind == FileKind::kLink ? parent + "/." : parent);
 }
 
 Status CheckIsDirectory(FileSystem& files, const std::string& path) {
   const auto status = files.Stat(path);
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   if (status->kind == FileKind::kLink) {
     return Refuse(path + " is a symbolic link; replace it with a directory");
   }
@@ -102,7 +102,7 @@ Result<bool> IsMarked(FileSystem& files, const std::string& path) {
                   text->substr(0, text->find('\n')) + std::string(kMarkerAdvice));
   }
   if (!text && text.error().code == ErrorCode::kNotFound) return false;
-  if (!text && text.error().code != ErrorCode::kCorrupt) return tl::unexpected(text.error());
+  if (!text && text.error().code != ErrorCode::kCorrupt) return std::unexpected(text.error());
   return Refuse(marker + " is not the marker of a meta directory" + std::string(kMarkerAdvice));
 }
 
@@ -118,21 +118,21 @@ Result<std::unique_ptr<MetaDirectory>> MetaDirectory::Open(FileSystem& files, st
   // Resolved once: a link that changes later cannot move a running server to other files.
   if (const auto status = files.Stat(path); status && status->kind == FileKind::kLink) {
     auto target = FollowLink(path);
-    if (!target) return tl::unexpected(target.error());
+    if (!target) return std::unexpected(target.error());
     path = std::move(*target);
   }
   if (path.empty() || path == "/") {
     return Refuse("\"" + path + "\" cannot be the meta directory; set dir in [meta]");
   }
-  if (auto made = MakeMissing(files, path); !made) return tl::unexpected(made.error());
+  if (auto made = MakeMissing(files, path); !made) return std::unexpected(made.error());
   if (auto checked = CheckIsDirectory(files, path); !checked) {
-    return tl::unexpected(checked.error());
+    return std::unexpected(checked.error());
   }
   const auto is_marked = IsMarked(files, path);
-  if (!is_marked) return tl::unexpected(is_marked.error());
+  if (!is_marked) return std::unexpected(is_marked.error());
   if (!*is_marked) {
     if (auto checked = CheckAdoptable(files, path); !checked) {
-      return tl::unexpected(checked.error());
+      return std::unexpected(checked.error());
     }
   }
   std::unique_ptr<MetaDirectory> out(new MetaDirectory(files, std::move(path)));
@@ -143,13 +143,13 @@ Result<std::unique_ptr<MetaDirectory>> MetaDirectory::Open(FileSystem& files, st
                                           "; make the meta directory writable for the server's "
                                           "user or group");
     }
-    if (lock.error().code != ErrorCode::kUnavailable) return tl::unexpected(lock.error());
+    if (lock.error().code != ErrorCode::kUnavailable) return std::unexpected(lock.error());
     return Fail(ErrorCode::kUnavailable,
                 "another metadata server uses this meta directory: " + lock.error().message);
   }
   out->lock_ = std::move(*lock);
-  if (auto adopted = out->Adopt(*is_marked); !adopted) return tl::unexpected(adopted.error());
-  if (auto finished = out->FinishWipe(); !finished) return tl::unexpected(finished.error());
+  if (auto adopted = out->Adopt(*is_marked); !adopted) return std::unexpected(adopted.error());
+  if (auto finished = out->FinishWipe(); !finished) return std::unexpected(finished.error());
   return out;
 }
 
@@ -164,7 +164,7 @@ bool MetaDirectory::IsAnotherUsers(FileSystem& files, const std::string& path) {
 
 Status MetaDirectory::CheckAdoptable(FileSystem& files, const std::string& path) {
   const auto listed = files.List(path);
-  if (!listed) return tl::unexpected(listed.error());
+  if (!listed) return std::unexpected(listed.error());
   for (const DirectoryEntry& entry : *listed) {
     if (IsHarmless(entry.name)) continue;
     const std::string there = JoinPath(path, entry.name);
@@ -192,7 +192,7 @@ Status MetaDirectory::Adopt(bool is_marked) {
     log::Info("meta directory adopted", {{"directory", path_}});
   }
   const auto status = files_.Stat(raft_path_);
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   if (status->kind == FileKind::kNone) {
     if (auto made = files_.MakeDirectory(raft_path_); !made) return made;
   } else if (auto checked = CheckIsDirectory(files_, raft_path_); !checked) {
@@ -208,7 +208,7 @@ Result<std::vector<std::string>> MetaDirectory::RaftDirectories() const {
        {raft_path_, JoinPath(raft_path_, consensus::kLogDirectoryName),
         JoinPath(raft_path_, consensus::kSnapshotDirectoryName)}) {
     const auto status = files_.Stat(directory);
-    if (!status) return tl::unexpected(status.error());
+    if (!status) return std::unexpected(status.error());
     if (status->kind == FileKind::kDirectory) {
       out.push_back(directory);
     } else if (status->kind != FileKind::kNone) {
@@ -220,11 +220,11 @@ Result<std::vector<std::string>> MetaDirectory::RaftDirectories() const {
 
 Result<MetaDirectory::RaftFiles> MetaDirectory::ListRaftFiles() const {
   const auto directories = RaftDirectories();
-  if (!directories) return tl::unexpected(directories.error());
+  if (!directories) return std::unexpected(directories.error());
   RaftFiles out;
   for (const std::string& directory : *directories) {
     const auto listed = files_.List(directory);
-    if (!listed) return tl::unexpected(listed.error());
+    if (!listed) return std::unexpected(listed.error());
     for (const DirectoryEntry& entry : *listed) {
       if (!consensus::IsRaftStateFile(entry.name)) continue;
       out.all.push_back(JoinPath(directory, entry.name));
@@ -238,7 +238,7 @@ Result<MetaDirectory::RaftFiles> MetaDirectory::ListRaftFiles() const {
 
 Status MetaDirectory::SyncRaftDirectories() {
   const auto directories = RaftDirectories();
-  if (!directories) return tl::unexpected(directories.error());
+  if (!directories) return std::unexpected(directories.error());
   for (const std::string& directory : *directories) {
     if (auto synced = files_.SyncDirectory(directory); !synced) return synced;
   }
@@ -247,7 +247,7 @@ Status MetaDirectory::SyncRaftDirectories() {
 
 Status MetaDirectory::FinishWipe() {
   const auto found = ListRaftFiles();
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   if (!found->is_being_wiped) return {};
   const auto identity = NodeFile(files_, path_).Load();
   if (!identity) return {};  // Whoever starts with it says what is wrong.
@@ -270,13 +270,13 @@ bool MetaDirectory::IsGone() const {
 
 Status MetaDirectory::CheckStart(const NodeIdentity& identity) const {
   const auto recovery = RecoveryFile(files_, path_).Load();
-  if (!recovery) return tl::unexpected(recovery.error());
+  if (!recovery) return std::unexpected(recovery.error());
   if (*recovery) {
     return Refuse("the recovery of this node was interrupted; run `influxd-meta recover` again");
   }
   if (identity.state != NodeState::kMember) return {};
   const auto found = ListRaftFiles();
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   if (found->has_log && found->has_snapshot) return {};
   const std::string_view what = found->has_log        ? "has no snapshot any more"
                                 : found->has_snapshot ? "has no log any more"
@@ -289,12 +289,12 @@ Status MetaDirectory::CheckStart(const NodeIdentity& identity) const {
 
 Status MetaDirectory::WipeRaftState() {
   const auto status = files_.Stat(path_);
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   if (!status->owned_by_self && IsAnotherUsers(files_, path_)) {
     return Fail(ErrorCode::kDenied, path_ + " belongs to another user; nothing was deleted");
   }
   auto found = ListRaftFiles();
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   // What is left of a log or of snapshots can't be told from damage, or from a member's state. A
   // new name needs no space: a wipe may be what makes some.
   if (!found->is_being_wiped && !found->all.empty()) {

@@ -141,8 +141,8 @@ std::string_view Name(NodeState state) {
 Result<std::optional<NodeIdentity>> NodeFile::Load() const {
   const auto content = ReadChecked();
   if (!content) {
-    if (content.error().code != ErrorCode::kNotFound) return tl::unexpected(content.error());
-    if (auto lost = CheckNeverThere(); !lost) return tl::unexpected(lost.error());
+    if (content.error().code != ErrorCode::kNotFound) return std::unexpected(content.error());
+    if (auto lost = CheckNeverThere(); !lost) return std::unexpected(lost.error());
     return std::optional<NodeIdentity>();
   }
   const auto object = ParseObject(*content);
@@ -154,14 +154,14 @@ Result<std::optional<NodeIdentity>> NodeFile::Load() const {
 }
 
 Status NodeFile::Save(const NodeIdentity& identity) {
-  if (auto loaded = Load(); !loaded) return tl::unexpected(loaded.error());
+  if (auto loaded = Load(); !loaded) return std::unexpected(loaded.error());
   json::object others;
   std::string old_sum;
   if (const auto before = Read(kName)) {
     others = ParseObject(*before).value_or(json::object());  // Load() has just parsed it.
     old_sum = SumLine(*before);
   } else if (before.error().code != ErrorCode::kNotFound) {
-    return tl::unexpected(before.error());
+    return std::unexpected(before.error());
   }
   const std::string content = Format(identity, others);
   // First, and with the old checksum beside the new: the power may go between the two files.
@@ -197,7 +197,7 @@ Result<std::string> NodeFile::ReadChecked() const {
 Status NodeFile::CheckNeverThere() const {
   const auto sums = Read(kSumName);
   if (!sums && sums.error().code == ErrorCode::kNotFound) return {};
-  if (!sums) return tl::unexpected(sums.error());
+  if (!sums) return std::unexpected(sums.error());
   // With one line the power went between the two files of the first Save(). The second line is of a
   // node.json that was there: a node without it would start as a new one, beside what it promised.
   if (std::ranges::count(*sums, '\n') < 2) return {};
@@ -206,7 +206,7 @@ Status NodeFile::CheckNeverThere() const {
                                        std::string(consensus::kRejoinAdvice));
 }
 
-tl::unexpected<Error> NodeFile::Corrupt(const std::string& what) const {
+std::unexpected<Error> NodeFile::Corrupt(const std::string& what) const {
   return Fail(ErrorCode::kCorrupt, JoinPath(directory_, kName) + " is corrupt: " + what +
                                        "; restore it from a backup, or " +
                                        std::string(consensus::kRejoinAdvice));

@@ -66,7 +66,7 @@ class NodeFile {
   [[nodiscard]] Result<std::string> ReadChecked() const;
   /// kCorrupt where there is no node.json, but there was one.
   [[nodiscard]] Status CheckNeverThere() const;
-  [[nodiscard]] tl::unexpected<Error> Corrupt(const std::string& what) const;
+  [[nodiscard]] std::unexpected<Error> Corrupt(const std::string& what) const;
 
   FileSystem& files_;
   std::string directory_;

@@ -97,7 +97,7 @@ Result<std::optional<Recovery>> RecoveryFile::Load() const {
   const auto text = ReadFile(files_, path, kMarkBytesMax);
   if (!text) {
     if (text.error().code == ErrorCode::kNotFound) return std::optional<Recovery>();
-    return tl::unexpected(text.error());
+    return std::unexpected(text.error());
   }
   const auto recovery = Parse(*text);
   if (!recovery) {

@@ -158,12 +158,12 @@ void Store::Execute(std::string_view command, const model::Origin& origin, Execu
   // bytes as they came.
   const auto decoded = wire::DecodeCommand(command, wire::Source::kClient);
   if (!decoded) {
-    done(tl::unexpected(decoded.error()));
+    done(std::unexpected(decoded.error()));
     return;
   }
   const auto id = wire::DecodeCommandId(command);
   if (!id) {
-    done(tl::unexpected(id.error()));
+    done(std::unexpected(id.error()));
     return;
   }
   model::EntryContext context;
@@ -181,7 +181,7 @@ void Store::Execute(std::string_view command, const model::Origin& origin, Execu
 void Store::ExecuteOwn(const model::Command& command, const model::Origin& origin,
                        ExecuteDone done) {
   if (const Status open = CheckFeature(model::RequiredLevel(command)); !open) {
-    done(tl::unexpected(open.error()));
+    done(std::unexpected(open.error()));
     return;
   }
   model::EntryContext context;
@@ -247,7 +247,7 @@ void Store::Propose(std::string_view command, model::EntryContext context, Execu
   consensus->Propose(wire::EncodeEntry(command, context), [this, waiter = std::move(waiter)](
                                                               Result<consensus::Ordered> ordered) {
     if (!ordered) {
-      waiter->Complete(tl::unexpected(ordered.error()));
+      waiter->Complete(std::unexpected(ordered.error()));
       return;
     }
     CHECK(ordered->index >= batch_first_);
@@ -283,10 +283,10 @@ void Store::ReadBarrier(consensus::StatusDone done) {
                      const bool is_late = passed.error().code == ErrorCode::kUnknownOutcome;
                      done(is_late ? Fail(ErrorCode::kUnavailable,
                                          "a majority did not confirm the leader within 10 s")
-                                  : tl::unexpected(passed.error()));
+                                  : std::unexpected(passed.error()));
                    });
   consensus->ReadBarrier([waiter](const Status& passed) {
-    waiter->Complete(passed ? Result<Executed>(Executed{}) : tl::unexpected(passed.error()));
+    waiter->Complete(passed ? Result<Executed>(Executed{}) : std::unexpected(passed.error()));
   });
 }
 
@@ -379,7 +379,7 @@ std::unique_ptr<consensus::StateCapture> Store::TakeSnapshot() { return Capture(
 
 Status Store::RestoreSnapshot(LogIndex index, Term term, const consensus::ByteSource& source) {
   auto cluster = ReadSnapshot(index, source);
-  if (!cluster) return tl::unexpected(cluster.error());
+  if (!cluster) return std::unexpected(cluster.error());
   CommitRestored(*std::move(cluster), index, term);
   return {};
 }
@@ -390,7 +390,7 @@ std::optional<consensus::DeferredChange> Store::DeferRestore(LogIndex index, Ter
   return consensus::DeferredChange{
       .compute = [restored, index, source]() -> Status {
         auto cluster = ReadSnapshot(index, source);
-        if (!cluster) return tl::unexpected(cluster.error());
+        if (!cluster) return std::unexpected(cluster.error());
         *restored = *std::move(cluster);
         return {};
       },

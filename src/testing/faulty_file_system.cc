@@ -90,7 +90,7 @@ class FaultyFileSystem::OpenFile final : public File {
 
   [[nodiscard]] Result<std::size_t> ReadAt(std::uint64_t offset, std::span<char> out) override {
     const std::lock_guard lock(files_.mutex_);
-    if (auto error = Step(Kind::kRead, "read")) return tl::unexpected(*error);
+    if (auto error = Step(Kind::kRead, "read")) return std::unexpected(*error);
     if (offset >= inode_->current.size()) return std::size_t{0};
     return inode_->current.copy(out.data(), out.size(), offset);
   }
@@ -109,17 +109,17 @@ class FaultyFileSystem::OpenFile final : public File {
     const bool happens_now = files_.fault_happened_ && files_.operations_ == files_.fail_at_;
     if (happens_now) inode_->Write(offset, bytes.substr(0, PartOf(bytes.size())));
     files_.WriteBackLocked(*inode_);
-    return tl::unexpected(*error);
+    return std::unexpected(*error);
   }
 
   [[nodiscard]] Status Sync() override {
     const std::lock_guard lock(files_.mutex_);
     if (auto error = Step(Kind::kSync, "fdatasync")) {
-      if (error->code == ErrorCode::kUnavailable) return tl::unexpected(*error);
+      if (error->code == ErrorCode::kUnavailable) return std::unexpected(*error);
       // The kernel drops the pages that it could not write and calls them clean: what is read
       // back looks right, and no later sync makes it durable.
       inode_->dirty.clear();
-      return tl::unexpected(*error);
+      return std::unexpected(*error);
     }
     inode_->Save();
     return {};
@@ -129,7 +129,7 @@ class FaultyFileSystem::OpenFile final : public File {
     const std::lock_guard lock(files_.mutex_);
     const bool grows = size > inode_->current.size();
     const auto error = Step(grows ? Kind::kGrow : Kind::kWrite, "reserve");
-    return error ? Status(tl::unexpected(*error)) : Status{};
+    return error ? Status(std::unexpected(*error)) : Status{};
   }
 
   [[nodiscard]] Status WriteZeroes(std::uint64_t begin, std::uint64_t end) override {
@@ -138,7 +138,7 @@ class FaultyFileSystem::OpenFile final : public File {
 
   [[nodiscard]] Status Truncate(std::uint64_t size) override {
     const std::lock_guard lock(files_.mutex_);
-    if (auto error = Step(Kind::kWrite, "truncate")) return tl::unexpected(*error);
+    if (auto error = Step(Kind::kWrite, "truncate")) return std::unexpected(*error);
     inode_->current.resize(size, '\0');
     inode_->dirty.insert(size / kSector);
     return {};
@@ -146,7 +146,7 @@ class FaultyFileSystem::OpenFile final : public File {
 
   [[nodiscard]] Result<std::uint64_t> Size() const override {
     const std::lock_guard lock(files_.mutex_);
-    if (auto error = Step(Kind::kRead, "stat")) return tl::unexpected(*error);
+    if (auto error = Step(Kind::kRead, "stat")) return std::unexpected(*error);
     return std::uint64_t{inode_->current.size()};
   }
 
@@ -249,23 +249,23 @@ Result<std::shared_ptr<FaultyFileSystem::Inode>> FaultyFileSystem::FindFileLocke
 Result<std::unique_ptr<File>> FaultyFileSystem::Open(const std::string& path, OpenMode mode) {
   const std::lock_guard lock(mutex_);
   const Kind kind = mode == OpenMode::kCreate ? Kind::kGrow : Kind::kRead;
-  if (auto error = StepLocked(kind, "open", path)) return tl::unexpected(*error);
+  if (auto error = StepLocked(kind, "open", path)) return std::unexpected(*error);
   if (mode == OpenMode::kCreate) {
     auto directory = DirectoryOfLocked(path);
-    if (!directory) return tl::unexpected(directory.error());
+    if (!directory) return std::unexpected(directory.error());
     if (FindLocked(path) != nullptr) {
       return Fail(ErrorCode::kExists, path + ": open: it exists");
     }
     (*directory)->Change({{SplitPath(path).second, std::make_shared<Inode>()}});
   }
   auto inode = FindFileLocked(path);
-  if (!inode) return tl::unexpected(inode.error());
+  if (!inode) return std::unexpected(inode.error());
   return std::make_unique<OpenFile>(*this, path, *inode, mode);
 }
 
 Status FaultyFileSystem::Rename(const std::string& from, const std::string& to) {
   const std::lock_guard lock(mutex_);
-  if (auto error = StepLocked(Kind::kName, "rename", from)) return tl::unexpected(*error);
+  if (auto error = StepLocked(Kind::kName, "rename", from)) return std::unexpected(*error);
   CHECK(SplitPath(from).first == SplitPath(to).first, "renames stay inside a directory");
   auto inode = FindLocked(from);
   if (inode == nullptr) return Fail(ErrorCode::kNotFound, from + ": rename: no such file");
@@ -276,7 +276,7 @@ Status FaultyFileSystem::Rename(const std::string& from, const std::string& to) 
 
 Status FaultyFileSystem::RemoveFile(const std::string& path) {
   const std::lock_guard lock(mutex_);
-  if (auto error = StepLocked(Kind::kName, "remove", path)) return tl::unexpected(*error);
+  if (auto error = StepLocked(Kind::kName, "remove", path)) return std::unexpected(*error);
   const auto inode = FindLocked(path);
   if (inode == nullptr) return Fail(ErrorCode::kNotFound, path + ": remove: no such file");
   if (inode->kind == FileKind::kDirectory) {
@@ -288,7 +288,7 @@ Status FaultyFileSystem::RemoveFile(const std::string& path) {
 
 Result<std::vector<DirectoryEntry>> FaultyFileSystem::List(const std::string& directory) {
   const std::lock_guard lock(mutex_);
-  if (auto error = StepLocked(Kind::kRead, "list", directory)) return tl::unexpected(*error);
+  if (auto error = StepLocked(Kind::kRead, "list", directory)) return std::unexpected(*error);
   const auto found = directories_.find(directory);
   if (found == directories_.end()) {
     return Fail(ErrorCode::kNotFound, directory + ": list: no such directory");
@@ -305,7 +305,7 @@ Result<std::vector<DirectoryEntry>> FaultyFileSystem::List(const std::string& di
 
 Status FaultyFileSystem::MakeDirectory(const std::string& path) {
   const std::lock_guard lock(mutex_);
-  if (auto error = StepLocked(Kind::kGrow, "mkdir", path)) return tl::unexpected(*error);
+  if (auto error = StepLocked(Kind::kGrow, "mkdir", path)) return std::unexpected(*error);
   if (directories_.contains(path) || FindLocked(path) != nullptr) {
     return Fail(ErrorCode::kExists, path + ": mkdir: it exists");
   }
@@ -315,13 +315,13 @@ Status FaultyFileSystem::MakeDirectory(const std::string& path) {
 
 Status FaultyFileSystem::RestrictDirectory(const std::string& path) {
   const std::lock_guard lock(mutex_);
-  if (auto error = StepLocked(Kind::kName, "chmod", path)) return tl::unexpected(*error);
+  if (auto error = StepLocked(Kind::kName, "chmod", path)) return std::unexpected(*error);
   return {};
 }
 
 Status FaultyFileSystem::SyncDirectory(const std::string& path) {
   const std::lock_guard lock(mutex_);
-  if (auto error = StepLocked(Kind::kSync, "fsync", path)) return tl::unexpected(*error);
+  if (auto error = StepLocked(Kind::kSync, "fsync", path)) return std::unexpected(*error);
   const auto found = directories_.find(path == "/" ? "" : path);
   if (found == directories_.end()) return Fail(ErrorCode::kNotFound, path + ": no such directory");
   found->second.Save(found->second.pending.size());
@@ -330,7 +330,7 @@ Status FaultyFileSystem::SyncDirectory(const std::string& path) {
 
 Result<FileStatus> FaultyFileSystem::Stat(const std::string& path) {
   const std::lock_guard lock(mutex_);
-  if (auto error = StepLocked(Kind::kRead, "stat", path)) return tl::unexpected(*error);
+  if (auto error = StepLocked(Kind::kRead, "stat", path)) return std::unexpected(*error);
   if (const auto inode = FindLocked(path)) {
     return FileStatus{inode->kind, inode->current.size(), 0600, true};
   }
@@ -340,14 +340,14 @@ Result<FileStatus> FaultyFileSystem::Stat(const std::string& path) {
 
 Result<std::unique_ptr<FileLock>> FaultyFileSystem::Lock(const std::string& path) {
   const std::lock_guard lock(mutex_);
-  if (auto error = StepLocked(Kind::kName, "lock", path)) return tl::unexpected(*error);
+  if (auto error = StepLocked(Kind::kName, "lock", path)) return std::unexpected(*error);
   auto directory = DirectoryOfLocked(path);
-  if (!directory) return tl::unexpected(directory.error());
+  if (!directory) return std::unexpected(directory.error());
   if (FindLocked(path) == nullptr) {
     (*directory)->Change({{SplitPath(path).second, std::make_shared<Inode>()}});
   }
   auto inode = FindFileLocked(path);
-  if (!inode) return tl::unexpected(inode.error());
+  if (!inode) return std::unexpected(inode.error());
   if (!locked_.insert(path).second) {
     return Fail(ErrorCode::kUnavailable, path + " is locked by process 1");
   }

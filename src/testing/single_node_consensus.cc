@@ -47,11 +47,11 @@ void SingleNodeConsensus::Stop() {
 
 void SingleNodeConsensus::FailWaiting(const Error& proposed, const Error& rest) {
   for (WaitingProposal& waiting : std::exchange(proposals_, {})) {
-    waiting.done(tl::unexpected(proposed));
+    waiting.done(std::unexpected(proposed));
   }
   const std::optional<WaitingChange> change = std::exchange(change_, std::nullopt);
-  if (change) change->done(tl::unexpected(proposed));
-  for (StatusDone& done : std::exchange(barriers_, {})) done(tl::unexpected(rest));
+  if (change) change->done(std::unexpected(proposed));
+  for (StatusDone& done : std::exchange(barriers_, {})) done(std::unexpected(rest));
 }
 
 void SingleNodeConsensus::Announce() { state_machine_.OnLeadership(status_.leadership); }
@@ -108,7 +108,8 @@ Status SingleNodeConsensus::CheckServing() const {
 }
 
 void SingleNodeConsensus::Propose(std::string payload, consensus::ProposeDone done) {
-  if (const Status serving = CheckServing(); !serving) return done(tl::unexpected(serving.error()));
+  if (const Status serving = CheckServing(); !serving)
+    return done(std::unexpected(serving.error()));
   if (payload.empty()) return done(Fail(ErrorCode::kInvalid, "an empty proposal"));
   proposals_.push_back({std::move(payload), std::move(done)});
 }
@@ -123,7 +124,7 @@ void SingleNodeConsensus::Change(ChangeKind kind, RaftId id, StatusDone done) {
   if (change_) return done(Fail(ErrorCode::kPrecondition, "another change is under way"));
   const Result<ChangePreflight> preflight =
       CheckChange(kind, id, status_.self, status_.configuration);
-  if (!preflight) return done(tl::unexpected(preflight.error()));
+  if (!preflight) return done(std::unexpected(preflight.error()));
   if (*preflight == ChangePreflight::kAlreadySo) return done({});
   change_ = WaitingChange{kind, id, std::move(done)};
 }

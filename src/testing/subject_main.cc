@@ -27,7 +27,7 @@ bool IsInSubject(const testing::TestInfo& test, const std::vector<std::string_vi
 bool ExcludeOtherSubjects(const std::vector<std::string_view>& sources) {
   const testing::UnitTest& program = *testing::UnitTest::GetInstance();
   std::string filter = GTEST_FLAG_GET(filter);
-  if (filter.find('-') == std::string::npos) filter += '-';
+  if (!filter.contains('-')) filter += '-';
   for (int i = 0; i < program.total_test_suite_count(); ++i) {
     const testing::TestSuite& suite = *program.GetTestSuite(i);
     int own = 0;

@@ -39,7 +39,7 @@ std::shared_ptr<SSL_CTX> NewContext(const SSL_METHOD* method) {
   return context;
 }
 
-tl::unexpected<Error> NoMemory() { return Fail(ErrorCode::kExhausted, "TLS: out of memory"); }
+std::unexpected<Error> NoMemory() { return Fail(ErrorCode::kExhausted, "TLS: out of memory"); }
 
 /// The library's reason for the last failure, or `otherwise`.
 std::string Reason(std::string_view otherwise) {
@@ -163,7 +163,7 @@ bool IsAddress(const std::string& host) {
 Result<std::shared_ptr<ServerContext>> ServerContext::Load(ServerSettings settings,
                                                            const Clock& clock) {
   std::shared_ptr<ServerContext> context(new ServerContext(std::move(settings), clock));
-  if (const Status loaded = context->Reload(); !loaded) return tl::unexpected(loaded.error());
+  if (const Status loaded = context->Reload(); !loaded) return std::unexpected(loaded.error());
   return context;
 }
 
@@ -171,8 +171,8 @@ Result<std::shared_ptr<ssl_ctx_st>> ServerContext::Build() const {
   std::shared_ptr<SSL_CTX> context = NewContext(TLS_server_method());
   if (context == nullptr) return NoMemory();
   if (const Status ok = ApplyPolicy(settings_.policy, context.get()); !ok)
-    return tl::unexpected(ok.error());
-  if (const Status ok = LoadPair(settings_, context.get()); !ok) return tl::unexpected(ok.error());
+    return std::unexpected(ok.error());
+  if (const Status ok = LoadPair(settings_, context.get()); !ok) return std::unexpected(ok.error());
   SSL_CTX_set_alpn_select_cb(context.get(), SelectProtocol, nullptr);
   // A client that ends its sending without a word may still read its answer.
   SSL_CTX_set_options(context.get(),
@@ -186,7 +186,7 @@ Result<std::shared_ptr<ssl_ctx_st>> ServerContext::Build() const {
 
 Status ServerContext::Reload() {
   auto built = Build();
-  if (!built) return tl::unexpected(built.error());
+  if (!built) return std::unexpected(built.error());
   const std::lock_guard lock(mutex_);
   current_ = std::move(*built);
   return {};
@@ -224,7 +224,7 @@ std::unique_ptr<Session> ServerContext::Accept(int fd) const {
 Result<std::shared_ptr<const ClientContext>> ClientContext::Load(const ClientSettings& settings) {
   std::shared_ptr<SSL_CTX> context = NewContext(TLS_client_method());
   if (context == nullptr) return NoMemory();
-  if (const Status ok = ApplyPolicy({}, context.get()); !ok) return tl::unexpected(ok.error());
+  if (const Status ok = ApplyPolicy({}, context.get()); !ok) return std::unexpected(ok.error());
   SSL_CTX_set_verify(context.get(), settings.insecure ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, nullptr);
   ERR_clear_error();
   SSL_CTX_set_default_verify_paths(context.get());  // None at all is no error.
@@ -232,7 +232,7 @@ Result<std::shared_ptr<const ClientContext>> ClientContext::Load(const ClientSet
   ERR_clear_error();
   if (!settings.ca_file.empty()) {
     if (const Status ok = CheckReadable("CA file", settings.ca_file); !ok)
-      return tl::unexpected(ok.error());
+      return std::unexpected(ok.error());
     if (SSL_CTX_load_verify_file(context.get(), settings.ca_file.c_str()) != 1) {
       return Fail(ErrorCode::kInvalid, "CA file \"" + settings.ca_file +
                                            "\" holds no certificate in PEM form (" +

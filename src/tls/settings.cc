@@ -120,9 +120,9 @@ Result<CipherLists> ParseCiphers(const std::vector<std::string>& names) {
 
 Status CheckPolicy(const Policy& policy) {
   const auto min = ParseVersion(policy.min_version, TLS1_2_VERSION);
-  if (!min) return tl::unexpected(min.error());
+  if (!min) return std::unexpected(min.error());
   const auto max = ParseVersion(policy.max_version, TLS1_3_VERSION);
-  if (!max) return tl::unexpected(max.error());
+  if (!max) return std::unexpected(max.error());
   if (*min > *max) {
     return Fail(ErrorCode::kInvalid,
                 "[tls] max-version \"" + policy.max_version + "\" is below min-version" +
@@ -130,7 +130,7 @@ Status CheckPolicy(const Policy& policy) {
                                                 : " \"" + policy.min_version + "\""));
   }
   const auto ciphers = ParseCiphers(policy.ciphers);
-  if (!ciphers) return tl::unexpected(ciphers.error());
+  if (!ciphers) return std::unexpected(ciphers.error());
   return {};
 }
 

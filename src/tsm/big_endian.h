@@ -57,7 +57,7 @@ inline void StoreTime(std::int64_t time, std::string* out) {
   Store(static_cast<std::uint64_t>(time), out);
 }
 
-[[nodiscard]] inline tl::unexpected<Error> Corrupt(std::string message) {
+[[nodiscard]] inline std::unexpected<Error> Corrupt(std::string message) {
   return Fail(ErrorCode::kCorrupt, std::move(message));
 }
 

@@ -38,19 +38,19 @@ class FileReader::Cursor {
 
   Result<const Block*> Next() {
     if (!std::exchange(has_begun_, true)) {
-      if (Status begun = ReadFileHeader(blocks_); !begun) return tl::unexpected(begun.error());
+      if (Status begun = ReadFileHeader(blocks_); !begun) return std::unexpected(begun.error());
     }
     if (next_entry_ == index_.entries().size()) {
       next_entry_ = 0;
       const Result<bool> has_key = index_.Next();
-      if (!has_key) return tl::unexpected(has_key.error());
+      if (!has_key) return std::unexpected(has_key.error());
       if (!*has_key) return nullptr;
     }
     const IndexEntry& entry = index_.entries()[next_entry_++];
     const Result<Block> block = blocks_.Take(entry.size).and_then([&](std::string_view bytes) {
       return index_.BlockOf(entry, bytes);
     });
-    if (!block) return tl::unexpected(block.error());
+    if (!block) return std::unexpected(block.error());
     block_ = *block;
     return &block_;
   }
@@ -66,7 +66,7 @@ class FileReader::Cursor {
 
 Result<std::uint64_t> ParseFooter(std::string_view footer, std::uint64_t file_size) {
   const std::uint64_t offset = footer.size() == kFooterBytes ? Load<std::uint64_t>(footer) : 0;
-  return CheckIndexOffset(offset, file_size).map([offset] { return offset; });
+  return CheckIndexOffset(offset, file_size).transform([offset] { return offset; });
 }
 
 FileReader::FileReader(std::unique_ptr<Cursor> cursor) : cursor_(std::move(cursor)) {}
@@ -77,20 +77,20 @@ FileReader::~FileReader() = default;
 Result<FileReader> FileReader::Open(std::string_view file) {
   const Result<std::uint64_t> offset =
       ParseFooter(file.substr(file.size() - std::min(file.size(), kFooterBytes)), file.size());
-  if (!offset) return tl::unexpected(offset.error());
+  if (!offset) return std::unexpected(offset.error());
   return FileReader(std::make_unique<Cursor>(SectionReader(file.substr(0, *offset)),
                                              SectionReader(file.substr(*offset))));
 }
 
 Result<FileReader> FileReader::Open(File& file) {
   const Result<std::uint64_t> size = file.Size();
-  if (!size) return tl::unexpected(size.error());
+  if (!size) return std::unexpected(size.error());
   std::array<char, kFooterBytes> footer{};
   const Result<std::size_t> read =
       file.ReadAt(*size - std::min<std::uint64_t>(*size, kFooterBytes), footer);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   const Result<std::uint64_t> offset = ParseFooter({footer.data(), *read}, *size);
-  if (!offset) return tl::unexpected(offset.error());
+  if (!offset) return std::unexpected(offset.error());
   auto blocks = std::make_unique<FileSource>(file);
   auto index = std::make_unique<FileSource>(file, *offset);
   Result<FileReader> reader = Open(*blocks, *index, *size, *offset);
@@ -104,7 +104,7 @@ Result<FileReader> FileReader::Open(File& file) {
 Result<FileReader> FileReader::Open(Source& blocks, Source& index, std::uint64_t file_size,
                                     std::uint64_t index_offset) {
   if (Status valid = CheckIndexOffset(index_offset, file_size); !valid) {
-    return tl::unexpected(valid.error());
+    return std::unexpected(valid.error());
   }
   return FileReader(std::make_unique<Cursor>(SectionReader(blocks, index_offset),
                                              SectionReader(index, file_size - index_offset)));
@@ -126,7 +126,7 @@ Result<FileSummary> Check(FileReader& reader, CheckDepth depth) {
   Column column;
   while (true) {
     const Result<const Block*> next = reader.Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     if (*next == nullptr) return summary;
     const Block& block = **next;
     if (summary.blocks++ == 0) summary.times = block.times;
@@ -134,7 +134,7 @@ Result<FileSummary> Check(FileReader& reader, CheckDepth depth) {
                      std::max(summary.times.last, block.times.last)};
     if (block.starts_key) ++summary.keys;
     if (depth == CheckDepth::kChecksums) continue;
-    if (Status decoded = Decode(block, &column); !decoded) return tl::unexpected(decoded.error());
+    if (Status decoded = Decode(block, &column); !decoded) return std::unexpected(decoded.error());
     summary.values += column.size();
   }
 }

@@ -38,14 +38,15 @@ std::string FileOf(std::int64_t last, std::size_t block_values) {
 }
 
 Result<TimesByKey> TimesOf(Result<FileReader> reader) {
-  if (!reader) return tl::unexpected(reader.error());
+  if (!reader) return std::unexpected(reader.error());
   TimesByKey times;
   Column column;
   while (true) {
     const Result<const Block*> block = reader->Next();
-    if (!block) return tl::unexpected(block.error());
+    if (!block) return std::unexpected(block.error());
     if (*block == nullptr) return times;
-    if (Status decoded = Decode(**block, &column); !decoded) return tl::unexpected(decoded.error());
+    if (Status decoded = Decode(**block, &column); !decoded)
+      return std::unexpected(decoded.error());
     for (std::size_t i = 0; i < column.size(); ++i) {
       if (column.values[i] != static_cast<std::uint64_t>(column.times[i] * 3)) ADD_FAILURE();
     }

@@ -101,7 +101,7 @@ Result<std::uint64_t> FileWriter::Finish() {
   }
   Store(size_, &index_);
   if (status) status = sink_(index_);
-  return status.map([this] { return size_ + spooled_ + index_.size(); });
+  return status.transform([this] { return size_ + spooled_ + index_.size(); });
 }
 
 Result<std::uint64_t> Rewrite(FileReader& reader, const Tombstones& deleted, TimeRange keep,
@@ -109,7 +109,7 @@ Result<std::uint64_t> Rewrite(FileReader& reader, const Tombstones& deleted, Tim
   Column column;
   while (true) {
     const Result<const Block*> next = reader.Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     if (*next == nullptr) return writer.Finish();
     const Block& block = **next;
     if (!keep.Overlaps(block.times) || deleted.Covers(block.key, block.times)) continue;
@@ -124,7 +124,7 @@ Result<std::uint64_t> Rewrite(FileReader& reader, const Tombstones& deleted, Tim
         return writer.Add(block.key, column, kBlockValuesMax);
       });
     }
-    if (!status) return tl::unexpected(status.error());
+    if (!status) return std::unexpected(status.error());
   }
 }
 

@@ -11,9 +11,9 @@ namespace almanac::tsm {
 Result<bool> IndexReader::Next() {
   entries_.clear();
   if (index_.remaining() == 0) return false;
-  if (index_.remaining() != kFooterBytes) return ReadKey().map([] { return true; });
+  if (index_.remaining() != kFooterBytes) return ReadKey().transform([] { return true; });
   const Result<std::string_view> footer = index_.Take(kFooterBytes);
-  if (!footer) return tl::unexpected(footer.error());
+  if (!footer) return std::unexpected(footer.error());
   if (Load<std::uint64_t>(*footer) != index_offset_ || next_offset_ != index_offset_) {
     return Corrupt("the index of a TSM file does not list all of its blocks");
   }
@@ -22,10 +22,10 @@ Result<bool> IndexReader::Next() {
 
 Status IndexReader::ReadKey() {
   Result<std::string_view> bytes = index_.Take(2);
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   const std::size_t length = Load<std::uint16_t>(*bytes);
   bytes = index_.Take(length + 3);
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   const auto type = static_cast<unsigned char>((*bytes)[length]);
   const std::size_t count = Load<std::uint16_t>(bytes->data() + length + 1);
   if (bytes->substr(0, length) <= key_ || type > 4 || count == 0 ||
@@ -35,7 +35,7 @@ Status IndexReader::ReadKey() {
   key_ = bytes->substr(0, length);
   type_ = static_cast<ValueType>(type);
   bytes = index_.Take(count * kIndexEntryBytes);
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   entries_.resize(count);
   const char* at = bytes->data();
   for (IndexEntry& entry : entries_) {
@@ -76,7 +76,7 @@ Result<Block> IndexReader::BlockOf(const IndexEntry& entry, std::string_view byt
 
 Status ReadFileHeader(SectionReader& blocks) {
   const Result<std::string_view> header = blocks.Take(kFileHeader.size());
-  if (!header) return tl::unexpected(header.error());
+  if (!header) return std::unexpected(header.error());
   if (*header != kFileHeader) return Corrupt("the file is not a TSM file of version 1");
   return {};
 }

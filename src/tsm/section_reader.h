@@ -36,7 +36,7 @@ class SectionReader {
       const std::uint64_t wanted =
           std::min<std::uint64_t>(std::max(size, read_ahead_) - buffer_.size(), unread_);
       if (Status read = ReadAppending(*source_, wanted, &buffer_); !read) {
-        return tl::unexpected(read.error());
+        return std::unexpected(read.error());
       }
       unread_ -= wanted;
       ready_ = buffer_;

@@ -39,7 +39,7 @@ Sink AppendTo(std::string* out) {
 Status ReadExactly(Source& source, std::span<char> out) {
   while (!out.empty()) {
     const Result<std::size_t> size = source.Read(out);
-    if (!size) return tl::unexpected(size.error());
+    if (!size) return std::unexpected(size.error());
     if (*size == 0) return Corrupt("the data ends too early");
     out = out.subspan(*size);
   }

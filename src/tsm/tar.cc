@@ -181,7 +181,7 @@ std::string NineDigits(std::uint64_t number) {
 Status TarReader::Fill(std::span<char> out) {
   while (!out.empty()) {
     const Result<std::size_t> size = source_.Read(out);
-    if (!size) return tl::unexpected(size.error());
+    if (!size) return std::unexpected(size.error());
     if (*size == 0) return Corrupt("the tar stream ends without its end mark");
     position_ += *size;
     out = out.subspan(*size);
@@ -201,16 +201,16 @@ Result<std::optional<TarEntry>> TarReader::Next() {
   std::string header(kRecordBytes, '\0');
   for (int extensions = 0; extensions <= kExtensionsMax; ++extensions) {
     if (Status read = SkipEntry().and_then([&] { return Fill(header); }); !read) {
-      return tl::unexpected(read.error());
+      return std::unexpected(read.error());
     }
     if (IsZero(header)) {
-      if (Status read = Fill(header); !read) return tl::unexpected(read.error());
+      if (Status read = Fill(header); !read) return std::unexpected(read.error());
       if (!IsZero(header) || extensions > 0) return Corrupt("the tar end mark is damaged");
       has_ended_ = true;
       return std::nullopt;
     }
     Result<TarEntry> entry = ParseHeader(header);
-    if (!entry) return tl::unexpected(entry.error());
+    if (!entry) return std::unexpected(entry.error());
     const char type = header[kTypeOffset];
     const bool is_extension = type == 'x' || type == 'g' || type == 'L' || type == 'K';
     if (!is_extension) {
@@ -223,7 +223,7 @@ Result<std::optional<TarEntry>> TarReader::Next() {
     padding_ = TarPadding(entry->size).size();
     if (!is_extension) return std::move(*entry);
     const Result<std::string> text = ReadAll(kTarExtensionBytesMax);
-    if (!text) return tl::unexpected(text.error());
+    if (!text) return std::unexpected(text.error());
     if (type == 'L') overrides.path = std::string(UpToNul(*text));
     if (type == 'x' && !ParsePax(*text, &overrides)) return Corrupt("a PAX header is damaged");
   }
@@ -249,7 +249,7 @@ Result<std::string> TarReader::ReadAll(std::uint64_t bytes_max) {
   // Reserving avoids copies, and touches no page before its bytes arrive.
   content.reserve(std::min<std::uint64_t>(unread_, 64 << 20));
   if (Status read = ReadAppending(*this, unread_, &content); !read) {
-    return tl::unexpected(read.error());
+    return std::unexpected(read.error());
   }
   return content;
 }

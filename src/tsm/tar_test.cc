@@ -30,7 +30,7 @@ Result<std::vector<TarEntry>> Entries(std::string_view archive) {
   std::vector<TarEntry> entries;
   while (true) {
     const Result<std::optional<TarEntry>> next = tar.Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     const std::optional<TarEntry>& entry = *next;
     if (!entry) return entries;
     entries.push_back(*entry);

@@ -128,7 +128,7 @@ Result<Tombstones> Tombstones::Parse(std::string_view file, std::size_t bytes_ma
     status = FeedLines(file, &parser);
   }
   if (status) status = parser.End();
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   return tombstones;
 }
 

@@ -183,7 +183,7 @@ Status CheckFitsLog(const Backup& backup, const std::string& origin) {
 
 Result<Backup> DecodeBackup(std::string_view bytes, const std::string& origin) {
   Result<PortableBackup> backup = DecodePortableBackup(bytes, origin);
-  if (!backup) return tl::unexpected(backup.error());
+  if (!backup) return std::unexpected(backup.error());
   if (!backup->has_unread_parts) return Backup(std::move(*backup));
   return Fail(ErrorCode::kInvalid,
               origin +
@@ -232,7 +232,7 @@ Result<PortableBackup> DecodePortableBackup(std::string_view bytes, const std::s
   if (!extras) return Annotate(extras.error(), origin);
   PortableBackup backup{{std::move(*state), std::move(*extras)}, unwrapped.has_unread_parts};
   if (const Status fits = RehearseBackup(backup, origin); !fits)
-    return tl::unexpected(fits.error());
+    return std::unexpected(fits.error());
   return backup;
 }
 

@@ -25,11 +25,11 @@ constexpr int kBodyFieldBase = 100;
 template <typename T>
 constexpr std::uint32_t kBodyField = static_cast<std::uint32_t>(kBodyFieldBase + T::kType);
 
-tl::unexpected<Error> Unreadable(const std::string& why) {
+std::unexpected<Error> Unreadable(const std::string& why) {
   return Fail(ErrorCode::kInvalid, "unable to unmarshal command: " + why);
 }
 
-tl::unexpected<Error> Refused(const std::string& why) {
+std::unexpected<Error> Refused(const std::string& why) {
   return Fail(ErrorCode::kInvalid, "invalid command: " + why);
 }
 
@@ -135,7 +135,7 @@ Result<std::int32_t> DecodeCommandType(std::string_view bytes, Source source) {
 
 Result<model::Command> DecodeCommand(std::string_view bytes, Source source) {
   const Result<std::int32_t> type = DecodeCommandType(bytes, source);
-  if (!type) return tl::unexpected<Error>(type.error());
+  if (!type) return std::unexpected<Error>(type.error());
   return ReaderOf(*type)(bytes, source);
 }
 

@@ -33,7 +33,7 @@ constexpr std::uint32_t Bit(std::uint64_t number) { return 1U << number; }
 constexpr std::uint32_t kAllRequired = Bit(kVersion) | Bit(kClusterTime) | Bit(kWallNow) |
                                        Bit(kRetentionAutocreate) | Bit(kRandom) | Bit(kCommand);
 
-tl::unexpected<Error> Damaged(const std::string& why) {
+std::unexpected<Error> Damaged(const std::string& why) {
   return Fail(ErrorCode::kCorrupt, "log entry: " + why);
 }
 

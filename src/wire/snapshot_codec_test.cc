@@ -246,7 +246,7 @@ TEST(SnapshotCodec, AnErrorOfTheSinkStopsTheWriting) {
   std::vector<model::ShardGroup> groups(20'000);
   const Status status = EncodeSnapshot(*ClusterOf(groups), [&](std::string_view) -> Status {
     ++calls;
-    return tl::unexpected<Error>(full);
+    return std::unexpected<Error>(full);
   });
   ASSERT_FALSE(status);
   EXPECT_EQ(status.error(), full);
@@ -256,7 +256,7 @@ TEST(SnapshotCodec, AnErrorOfTheSinkStopsTheWriting) {
 TEST(SnapshotCodec, AnErrorOfTheSourceComesBack) {
   const Error broken{ErrorCode::kUnavailable, "connection closed"};
   const auto restored =
-      DecodeSnapshot([&]() -> Result<std::string_view> { return tl::unexpected<Error>(broken); });
+      DecodeSnapshot([&]() -> Result<std::string_view> { return std::unexpected<Error>(broken); });
   ASSERT_FALSE(restored);
   EXPECT_EQ(restored.error(), broken);
 }

@@ -24,7 +24,7 @@
 namespace almanac::wire {
 namespace {
 
-tl::unexpected<Error> Damaged(const std::string& why) {
+std::unexpected<Error> Damaged(const std::string& why) {
   return Fail(ErrorCode::kCorrupt, "snapshot: " + why);
 }
 
@@ -104,7 +104,7 @@ class StateBuilder {
     if (!state_ || !private_state_) return Damaged("a record is missing");
     if (end_->records != records_) return Damaged("does not hold as many records as were written");
     CloseDatabase();
-    if (Status status = CloseSessions(); !status) return tl::unexpected<Error>(status.error());
+    if (Status status = CloseSessions(); !status) return std::unexpected<Error>(status.error());
     if (events_.size() > 0) {
       private_state_->events = std::make_shared<const model::EventHistory>(std::move(events_));
     }
@@ -382,7 +382,7 @@ class StreamReader {
     if (is_joined) rest = cut_off_.append(chunk);
     while (!rest.empty()) {
       const Result<bool> taken = TakeField(&rest);
-      if (!taken) return tl::unexpected<Error>(taken.error());
+      if (!taken) return std::unexpected<Error>(taken.error());
       if (!*taken) break;
     }
     // A large record comes in thousands of chunks, and is not to be copied for each.
@@ -415,14 +415,14 @@ class StreamReader {
     }
     if (!has_version_) {
       if (Status status = TakeVersion(tag, number); !status) {
-        return tl::unexpected<Error>(status.error());
+        return std::unexpected<Error>(status.error());
       }
     } else {
       if (tag != Tag(kSnapshotRecordField, WireType::kBytes)) return Damaged("not a record");
       if (number > rest.size()) return false;
       const auto length = static_cast<std::size_t>(number);
       if (Status status = TakeRecord(rest.substr(0, length)); !status) {
-        return tl::unexpected<Error>(status.error());
+        return std::unexpected<Error>(status.error());
       }
       rest.remove_prefix(length);
     }
@@ -467,15 +467,15 @@ Result<std::shared_ptr<const model::Cluster>> DecodeSnapshot(const SnapshotSourc
   StreamReader reader;
   while (true) {
     const Result<std::string_view> chunk = source();
-    if (!chunk) return tl::unexpected<Error>(chunk.error());
+    if (!chunk) return std::unexpected<Error>(chunk.error());
     if (chunk->empty()) return reader.Finish();
-    if (Status status = reader.Take(*chunk); !status) return tl::unexpected<Error>(status.error());
+    if (Status status = reader.Take(*chunk); !status) return std::unexpected<Error>(status.error());
   }
 }
 
 Result<std::shared_ptr<const model::Cluster>> DecodeSnapshot(std::string_view bytes) {
   StreamReader reader;
-  if (Status status = reader.Take(bytes); !status) return tl::unexpected<Error>(status.error());
+  if (Status status = reader.Take(bytes); !status) return std::unexpected<Error>(status.error());
   return reader.Finish();
 }
 

@@ -52,7 +52,7 @@ class Printer final : public consensus::StateMachine {
                                        const consensus::ByteSource& source) override {
     for (;;) {
       const auto chunk = source();
-      if (!chunk) return tl::unexpected(chunk.error());
+      if (!chunk) return std::unexpected(chunk.error());
       if (chunk->empty()) break;
     }
     std::printf("snapshot %llu\n", static_cast<unsigned long long>(index.value()));

@@ -52,7 +52,7 @@ class LaggingClient {
 
     void Send(http::ClientRequest request, http::Client::Done done) override {
       if (request.url.ends_with("/execute")) owner_.CatchUp();
-      if (request.url.find("&wait=") == std::string::npos) {
+      if (!request.url.contains("&wait=")) {
         return real_->Send(std::move(request), std::move(done));
       }
       real_->Send(std::move(request), [this, done](const Result<http::ClientResponse>& response) {

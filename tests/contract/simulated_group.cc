@@ -30,7 +30,7 @@ class SimulatedMember final : public consensus::Consensus {
   void Propose(std::string payload, ProposeDone done) override {
     Post([payload = std::move(payload),
           done](RaftCore& core) mutable { core.Propose(std::move(payload), done); },
-         [done](const Error& why) { done(tl::unexpected(why)); });
+         [done](const Error& why) { done(std::unexpected(why)); });
   }
   void ReadBarrier(StatusDone done) override {
     PostCall([](RaftCore& core, StatusDone then) { core.ReadBarrier(std::move(then)); }, done);
@@ -73,7 +73,7 @@ class SimulatedMember final : public consensus::Consensus {
 
   void PostCall(std::function<void(RaftCore&, StatusDone)> call, const StatusDone& done) {
     Post([call = std::move(call), done](RaftCore& core) { call(core, done); },
-         [done](const Error& why) { done(tl::unexpected(why)); });
+         [done](const Error& why) { done(std::unexpected(why)); });
   }
 
   void Post(std::function<void(RaftCore&)> run, std::function<void(const Error&)> fail) {

@@ -18,7 +18,7 @@ void RunOne(std::string_view input) {
   shared.gate.NoteListening();
   shared.gate.NoteFirstAnswer(clock.Now());
   shared.gate.NoteVerdict("1", {{ShardId(2)}, {ShardId(1), ShardId(2)}}, clock.Now(), clock.Now());
-  bool may_close = input.find("GET /metrics ") != std::string_view::npos;
+  bool may_close = input.contains("GET /metrics ");
   for (gateway::Conversation talk(shared); input.size() >= 2;) {
     const char kind = input[0];
     const std::string_view bytes = input.substr(2, static_cast<unsigned char>(input[1]));

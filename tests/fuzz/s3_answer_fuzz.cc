@@ -15,7 +15,7 @@ void RunOne(std::string_view input) {
   const s3::XmlElement root = s3::ParseXml(input);
   for (const s3::XmlElement* entry : root.All("Contents")) {
     const std::string key = entry->TextOf("Key");
-    if (key.find('\r') != std::string::npos) continue;  // XML reads it as a line feed.
+    if (key.contains('\r')) continue;  // XML reads it as a line feed.
     CHECK(s3::ParseXml("<Key>" + s3::XmlEscape(key) + "</Key>").text == key);
   }
 }

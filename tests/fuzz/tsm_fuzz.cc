@@ -30,7 +30,7 @@ void RunBlock(std::string_view bytes) {
 }
 
 Result<tsm::FileSummary> Summarize(Result<tsm::FileReader> reader) {
-  if (!reader) return tl::unexpected(reader.error());
+  if (!reader) return std::unexpected(reader.error());
   return tsm::Check(*reader, tsm::CheckDepth::kValues);
 }
 

@@ -40,15 +40,15 @@ Status Export(FileSystem& files, const std::string& path) {
   const Result<std::string> tombstone_file =
       ReadFile(files, path.substr(0, path.rfind('.')) + ".tombstone", kTombstoneBytesMax);
   const Result<Tombstones> deleted = Tombstones::Parse(tombstone_file.value_or(""));
-  if (!deleted) return tl::unexpected(deleted.error());
+  if (!deleted) return std::unexpected(deleted.error());
   const Result<std::unique_ptr<File>> file = files.Open(path, OpenMode::kRead);
   Result<FileReader> reader =
       file.and_then([](const auto& open) { return FileReader::Open(*open); });
-  if (!reader) return tl::unexpected(reader.error());
+  if (!reader) return std::unexpected(reader.error());
   Column column;
   while (true) {
     const Result<const Block*> block = reader->Next();
-    if (!block || *block == nullptr) return block.map([](const Block*) {});
+    if (!block || *block == nullptr) return block.transform([](const Block*) {});
     if (Status decoded = Decode(**block, &column); !decoded) return decoded;
     std::string key((*block)->key);
     column.Remove(deleted->Of(key));

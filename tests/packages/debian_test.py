@@ -46,7 +46,7 @@ class Packages(unittest.TestCase):
         files = self.root.files()
         for path in DATA_NODE:
             self.assertEqual(files[path].decode(), reference_files(version)[path])
-        self.assertIn("C++20", scratch_root.run(self.root.path / "usr/bin/influxd-meta", "version"))
+        self.assertIn("C++23", scratch_root.run(self.root.path / "usr/bin/influxd-meta", "version"))
         self.assertIn("restore", scratch_root.run(self.root.path / "usr/bin/influxd-ctl", "help"))
         self.assertEqual(self.root.dpkg("--get-selections").split(),
                          ["almanac-ctl", "install", "almanac-gateway", "install", "almanac-meta", "install",

@@ -17,8 +17,8 @@ from pathlib import Path
 
 from lint_files import BUILD, CACHE, ROOT, Job, exempt_files, output_of, run_tool
 
-TIDY = "clang-tidy-19"
-SCAN = "clang-scan-deps-19"
+TIDY = "clang-tidy-22"
+SCAN = "clang-scan-deps-22"
 HEADER_SUFFIXES = (".h", ".hpp")
 DIAGNOSTIC = re.compile(r"^(?=\S+:\d+:\d+: (?:warning|error): )", re.M)
 PLAIN_COMMENT = re.compile(rb"^ *//(?!.*NOLINT)[ -[\]-~]*$", re.M)

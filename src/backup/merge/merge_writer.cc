@@ -63,12 +63,12 @@ Status MergeWriter::Add(const std::string& policy, const SelectedValues& values)
     const model::Shard* holder = found == holders.end() ? nullptr : found->shard;
     const Result<const model::ShardGroup*> group =
         holder != nullptr ? found->group : FindOrCreateGroup(policy, column.times[i]);
-    if (!group) return tl::unexpected(group.error());
+    if (!group) return std::unexpected(group.error());
     if (target == nullptr || target->group != (*group)->id || holder != previous_holder) {
       previous_holder = holder;
       const Result<Target*> opened = OpenTargetShard(
           policy, **group, holder != nullptr ? *holder : ShardOfSeries(**group, values.series));
-      if (!opened) return tl::unexpected(opened.error());
+      if (!opened) return std::unexpected(opened.error());
       target = *opened;
       part = nullptr;
     }
@@ -113,7 +113,7 @@ Result<const model::ShardGroup*> MergeWriter::FindOrCreateGroup(const std::strin
   if (const model::ShardGroup* group = find(misplaced_.live())) return group;
   if (const model::ShardGroup* group = find(live_)) return group;
   Result<model::PublicState> live = create_group_(policy, time);
-  if (!live) return tl::unexpected(live.error());
+  if (!live) return std::unexpected(live.error());
   live_ = std::move(*live);
   if (const model::ShardGroup* group = find(live_)) return group;
   return Fail(ErrorCode::kPrecondition, "the cluster has no shard in " + database_ + "." + policy +
@@ -186,11 +186,11 @@ Result<std::vector<MergeWriter::DroppedValues>> MergeWriter::SendBatchToOwner(
   if (written && target.may_be_idle) written = WriteWithRetries(owner, target.path.id, points);
   std::vector<DroppedValues> dropped;
   if (written) return dropped;
-  if (!IsPartlyStored(written)) return tl::unexpected(written.error());
+  if (!IsPartlyStored(written)) return std::unexpected(written.error());
   // A node gives only one reason for a request, so each field is sent again by itself.
   for (const auto& [field, part] : target.batch) {
     Result<DroppedValues> next = SendField(owner, target.path.id, field, part);
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     dropped.push_back(std::move(*next));
   }
   return dropped;
@@ -207,7 +207,7 @@ Result<MergeWriter::DroppedValues> MergeWriter::SendField(const std::string& own
   Status written = WriteWithRetries(owner, shard, firsts);
   if (written || IsPartlyStored(written)) written = WriteWithRetries(owner, shard, part.points);
   if (written) return DroppedValues();
-  if (!IsPartlyStored(written)) return tl::unexpected(written.error());
+  if (!IsPartlyStored(written)) return std::unexpected(written.error());
 
   const auto& [measurement, name, type] = field;
   const auto asked = client_.TypeOfField(owner, shard, measurement, name);
@@ -217,7 +217,7 @@ Result<MergeWriter::DroppedValues> MergeWriter::SendField(const std::string& own
                              " on " + owner + ", and " + NameOfType(type) + " in the backup"};
   }
   const std::optional<std::uint64_t> count = datanode::DroppedPointsOf(written.error().message);
-  if (!count) return tl::unexpected(written.error());
+  if (!count) return std::unexpected(written.error());
   return DroppedValues{std::min<std::uint64_t>(*count, part.points.size()),
                        RejectionCause::kNodeLimit, written.error().message};
 }
@@ -264,7 +264,7 @@ Status MergeWriter::CheckCopies() const {
   }
   for (const auto& [owner, shards] : expected) {
     const auto listed = client_.ListShards(owner, datanode::kSilenceMax);
-    if (!listed) return tl::unexpected(listed.error());
+    if (!listed) return std::unexpected(listed.error());
     for (const ShardId shard : shards) {
       if (listed->contains(shard)) continue;
       return Fail(ErrorCode::kPrecondition, "data node " + owner + " lost its copy of " +

@@ -94,13 +94,13 @@ Status MisplacedPoints::AddFile(ShardId shard, const SpooledFile& file) {
   const Candidate& place = candidates_.at(shard);
   const tsm::TimeRange times = plan_.policies.at(place.policy->name).times;
   Result<tsm::FileReader> reader = file.OpenAsTsm();
-  if (!reader) return tl::unexpected(reader.error());
+  if (!reader) return std::unexpected(reader.error());
   tsm::Column column;
   bool is_selected = false;
   bool hashes_here = false;
   while (true) {
     const Result<const tsm::Block*> next = reader->Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     if (*next == nullptr) return {};
     const tsm::Block& block = **next;
     const auto parts = datanode::KeyParts::Of(block.key);

@@ -25,7 +25,7 @@ class ValueCursor {
     return block_ != nullptr && block_->key == key;
   }
   [[nodiscard]] Status NextBlock() {
-    return file_.reader.Next().map([this](const tsm::Block* next) { block_ = next; });
+    return file_.reader.Next().transform([this](const tsm::Block* next) { block_ = next; });
   }
 
   [[nodiscard]] bool has_value() const { return at_ < column_.size(); }
@@ -147,7 +147,7 @@ Status ReadShardValues(const PreparedShard& shard, const ValueQuery& query) {
     std::vector<ValueCursor> cursors;
     for (std::size_t i = first; i < std::min(shard.file_count(), first + kFilesJoinedMax); ++i) {
       Result<PreparedShard::OpenFile> file = shard.Open(i);
-      if (!file) return tl::unexpected(file.error());
+      if (!file) return std::unexpected(file.error());
       cursors.emplace_back(std::move(*file));
     }
     if (Status joined = ReadFilesInKeyOrder(cursors, query); !joined) return joined;

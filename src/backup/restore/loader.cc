@@ -68,7 +68,7 @@ class ShardLoad {
   void Stop(const Error& error) {
     {
       const std::lock_guard lock(mutex_);
-      if (status_) status_ = tl::unexpected(error);
+      if (status_) status_ = std::unexpected(error);
     }
     stop_.request_stop();
     changed_.NotifyAll();
@@ -99,7 +99,7 @@ class ShardLoad {
     if (shard.is_empty && !shard.is_skipped) return {};
     for (std::vector<std::string> waiting = shard.owners; !waiting.empty();) {
       const Result<std::string> node = Claim(waiting);
-      if (!node) return tl::unexpected(node.error());
+      if (!node) return std::unexpected(node.error());
       const Status loaded =
           shard.is_skipped ? Remove(*node, shard.path.id) : LoadCopy(*node, shard.path, prepared);
       const bool is_refused =
@@ -132,7 +132,7 @@ class ShardLoad {
       idle = std::ranges::find_if(nodes, [&](const std::string& node) { return !is_busy_[node]; });
       return !status_ || idle != nodes.end();
     });
-    if (!status_) return tl::unexpected(status_.error());
+    if (!status_) return std::unexpected(status_.error());
     const std::string node = *idle;
     nodes.erase(idle);
     is_busy_[node] = true;
@@ -157,7 +157,7 @@ class ShardLoad {
     const auto listing = client_.ListShards(node, datanode::kSilenceMax);
     if (listing) return {};
     const bool has_hung = listing.error().code == ErrorCode::kTimeout;
-    return tl::unexpected(has_hung ? HungNode(node, listing.error()) : listing.error());
+    return std::unexpected(has_hung ? HungNode(node, listing.error()) : listing.error());
   }
 
   /// kPrecondition only if the node has refused the files, and keeps no copy.
@@ -198,7 +198,7 @@ class ShardLoad {
       error.message = "the node cannot store it: " + std::string(datanode::kStorageFailureText);
     }
     if (!Remove(node, path.id)) error.code = ErrorCode::kUnavailable;
-    return tl::unexpected(std::move(error));
+    return std::unexpected(std::move(error));
   }
 
   std::stop_source stop_;

@@ -55,7 +55,7 @@ class MemberCursor {
   static constexpr std::hash<std::string_view> kHash{};
 
   Status Advance() {
-    return reader_->Next().map([this](const tsm::Block* block) { block_ = block; });
+    return reader_->Next().transform([this](const tsm::Block* block) { block_ = block; });
   }
 
   std::unique_ptr<tsm::Source> blocks_;
@@ -87,7 +87,7 @@ Result<bool> IsRewriteOf(const SpooledFile& bytes, const SpooledMember& file,
     };
     if (status && !std::ranges::all_of(values, is_known)) return false;
   }
-  return status.map([] { return true; });
+  return status.transform([] { return true; });
 }
 
 }  // namespace
@@ -115,7 +115,7 @@ Status RenameByPrecedence(const SpooledFile& bytes, const NewerArchives& archive
     }
     if (outranking_files.empty()) continue;
     const Result<bool> is_rewrite = IsRewriteOf(bytes, file, inputs);
-    if (!is_rewrite) return tl::unexpected(is_rewrite.error());
+    if (!is_rewrite) return std::unexpected(is_rewrite.error());
     if (*is_rewrite) continue;
     for (const tsm::FileName& outranking : outranking_files)
       deleted[outranking] = oldest_archive_age(file);

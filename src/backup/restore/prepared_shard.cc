@@ -39,11 +39,11 @@ Status PreparedShard::Send(datanode::UploadWriter& writer) const {
 Result<PreparedShard::OpenFile> PreparedShard::Open(std::size_t position) const {
   const SpooledMember& member = members_.at(position);
   const Result<std::uint64_t> index_offset = bytes_.ReadIndexOffset(member.offset, member.size);
-  if (!index_offset) return tl::unexpected(index_offset.error());
+  if (!index_offset) return std::unexpected(index_offset.error());
   auto blocks = bytes_.ReadFrom(member.offset);
   auto index = bytes_.ReadFrom(member.offset + *index_offset);
   auto reader = tsm::FileReader::Open(*blocks, *index, member.size, *index_offset);
-  if (!reader) return tl::unexpected(reader.error());
+  if (!reader) return std::unexpected(reader.error());
   return OpenFile{std::move(blocks), std::move(index), std::move(*reader)};
 }
 

@@ -93,7 +93,7 @@ std::map<NodeId, NodeId> KeepNodes(const std::vector<model::Node>& kept,
   std::map<NodeId, NodeId> renumbered;
   std::vector<model::Node> nodes = kept;
   for (const model::Node& saved : state.data_nodes->nodes) {
-    if (std::ranges::find(kept, saved.id, &model::Node::id) != kept.end()) continue;
+    if (std::ranges::contains(kept, saved.id, &model::Node::id)) continue;
     const auto same = std::ranges::find(kept, saved.tcp_address, &model::Node::tcp_address);
     if (same == kept.end()) {
       nodes.push_back(saved);
@@ -134,7 +134,7 @@ KeptOwners KeepPresentOwners(const model::PublicState& live, const model::Public
   });
   for (const NodeId id : owners) {
     const model::Node& node = choice.NodeOf(id);
-    if (std::ranges::count(backup.data_nodes->nodes, node) == 0) out.nodes.push_back(node);
+    if (!std::ranges::contains(backup.data_nodes->nodes, node)) out.nodes.push_back(node);
   }
   if (out.shards == 0 && out.nodes.empty()) return out;
   const std::map<NodeId, NodeId> renumbered = KeepNodes(out.nodes, out.state);

@@ -47,7 +47,7 @@ std::vector<model::Command> RestoredExtras(std::vector<model::Command> saved,
                                            const model::PublicState& backup,
                                            const KeptOwners& kept) {
   const auto has = [](const std::vector<model::Node>& nodes, NodeId id) {
-    return std::ranges::count(nodes, id, &model::Node::id) > 0;
+    return std::ranges::contains(nodes, id, &model::Node::id);
   };
   for (model::Command& command : saved) {
     auto* labels = std::get_if<model::RestoreNodeLabels>(&command);

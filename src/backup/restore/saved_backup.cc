@@ -87,7 +87,7 @@ void WarnOfSkippedShards(const std::vector<RunCoverage>& runs, SavedBackup* save
 
 Status CheckSameServer(const Manifest& earlier, const SavedBackup& saved) {
   const Result<wire::PortableBackup> metadata = ReadSavedMetadata(*saved.store, earlier.meta);
-  if (!metadata) return tl::unexpected(metadata.error());
+  if (!metadata) return std::unexpected(metadata.error());
   if (metadata->state.cluster_id == saved.metadata.state.cluster_id) return {};
   return Fail(ErrorCode::kPrecondition,
               saved.store->PathOf(earlier.name) + " and " + saved.manifest.name +
@@ -97,7 +97,7 @@ Status CheckSameServer(const Manifest& earlier, const SavedBackup& saved) {
 Status AddEarlierArchives(const BackupChoices& choices, ArchiveChoice archive_choice,
                           const std::map<ShardId, SavedShard>& shards, SavedBackup* saved) {
   const auto entries = choices.store->List();
-  if (!entries) return tl::unexpected(entries.error());
+  if (!entries) return std::unexpected(entries.error());
   WarnOfUnlistedArchives(*entries, saved->manifest, saved);
   const bool unites = archive_choice == ArchiveChoice::kUnited;
   std::vector<RunCoverage> later;
@@ -108,7 +108,7 @@ Status AddEarlierArchives(const BackupChoices& choices, ArchiveChoice archive_ch
   bool has_repeated_shard = false;
   for (const std::string& name : choices.manifests | std::views::reverse | std::views::drop(1)) {
     const auto earlier = ReadManifest(*choices.store, name);
-    if (!earlier) return tl::unexpected(earlier.error());
+    if (!earlier) return std::unexpected(earlier.error());
     if (earlier->is_almanacs()) continue;
     if (unites && !earlier->files.empty()) {
       if (Status same = CheckSameServer(*earlier, *saved); !same) return same;
@@ -161,7 +161,7 @@ Status AddListedArchives(const std::map<ShardId, SavedShard>& shards, SavedBacku
 
 Result<BackupChoices> FindBackups(const std::shared_ptr<Store>& store, const std::string& chosen) {
   const Result<StoredFiles> files = store->List();
-  if (!files) return tl::unexpected(files.error());
+  if (!files) return std::unexpected(files.error());
   std::vector<std::string> names = ManifestsAmong(*files, *store);
   // A manifest whose name has no time, such as a renamed copy, is sorted first so that it is not
   // mistaken for the newest.
@@ -176,26 +176,26 @@ Result<BackupChoices> FindBackups(const std::shared_ptr<Store>& store, const std
     // ManifestsAmong() left out the named file as a link or a copy. It replaces its original, and
     // the later backups are left out.
     const Result<Manifest> manifest = ReadManifest(*store, chosen);
-    if (!manifest) return tl::unexpected(manifest.error());
+    if (!manifest) return std::unexpected(manifest.error());
     const std::optional<WallTime> time = TimeInFileName(manifest->meta.file_name);
     std::erase_if(names, [&](const std::string& name) { return TimeInFileName(name) >= time; });
     names.push_back(chosen);
   }
-  if (names.empty()) return tl::unexpected(ExplainMissingManifests(*files, *store));
+  if (names.empty()) return std::unexpected(ExplainMissingManifests(*files, *store));
   return BackupChoices{store, std::move(names), !chosen.empty()};
 }
 
 Result<SavedBackup> ReadSavedBackup(const BackupChoices& choices, ArchiveChoice archive_choice) {
   Store& store = *choices.store;
   auto manifest = ReadManifest(store, choices.manifests.back());
-  if (!manifest) return tl::unexpected(manifest.error());
+  if (!manifest) return std::unexpected(manifest.error());
   if (manifest->is_almanacs() && archive_choice == ArchiveChoice::kUnited) {
     return Fail(ErrorCode::kPrecondition, "-unite is only for backups of InfluxDB, and " +
                                               store.PathOf(manifest->name) +
                                               " is Almanac's, which is whole by itself");
   }
   auto metadata = ReadSavedMetadata(store, manifest->meta);
-  if (!metadata) return tl::unexpected(metadata.error());
+  if (!metadata) return std::unexpected(metadata.error());
   SavedBackup saved{choices.store, std::move(*manifest), std::move(*metadata), {}, {}};
   saved.older.assign(choices.manifests.begin(), choices.manifests.end() - 1);
   saved.is_named = choices.is_named;
@@ -204,7 +204,7 @@ Result<SavedBackup> ReadSavedBackup(const BackupChoices& choices, ArchiveChoice 
   if (added && !saved.manifest.is_almanacs()) {
     added = AddEarlierArchives(choices, archive_choice, shards, &saved);
   }
-  if (!added) return tl::unexpected(added.error());
+  if (!added) return std::unexpected(added.error());
   return saved;
 }
 

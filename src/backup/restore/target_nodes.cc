@@ -64,7 +64,7 @@ Result<bool> ReopenIfLoaded(const datanode::Client& client, const TargetNode& no
   const Status reopened =
       datanode::ReopenShard(client, node.address, shard, tsm_bytes / kBytesPerSeries);
   if (reopened || reopened.error().code != ErrorCode::kTimeout) return reopened.has_value();
-  return tl::unexpected(HungNode(node.address, reopened.error()));
+  return std::unexpected(HungNode(node.address, reopened.error()));
 }
 
 Error HungNode(const std::string& address, const Error& timeout) {

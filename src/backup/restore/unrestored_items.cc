@@ -23,7 +23,7 @@ constexpr std::uint64_t kFutureWriteLimitField = 7;
 constexpr std::uint64_t kPastWriteLimitField = 8;
 
 bool HasRole(const std::vector<model::Grantee>& roles, const std::string& name) {
-  return std::ranges::find(roles, name, &model::Grantee::name) != roles.end();
+  return std::ranges::contains(roles, name, &model::Grantee::name);
 }
 
 class UnrestoredItemSearch {

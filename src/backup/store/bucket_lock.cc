@@ -35,11 +35,11 @@ const s3::Object* FindLockKey(const s3::Listing& listing, const std::string& key
 Result<std::vector<std::string>> WriteKeyAndListOthers(s3::Client& client, const std::string& stem,
                                                        const std::string& own) {
   if (Status written = client.Put(own, LockContent, {}); !written) {
-    return tl::unexpected(written.error());
+    return std::unexpected(written.error());
   }
   for (bool may_delete = true;; may_delete = false) {
     const Result<s3::Listing> listing = client.List(stem);
-    if (!listing) return tl::unexpected(listing.error());
+    if (!listing) return std::unexpected(listing.error());
     const s3::Object* const mine = FindLockKey(*listing, own);
     if (mine == nullptr) {
       return Fail(ErrorCode::kUnavailable,
@@ -54,7 +54,7 @@ Result<std::vector<std::string>> WriteKeyAndListOthers(s3::Client& client, const
       if (object.key == own) continue;
       others.push_back(object.key);
       if (!may_delete || object.modified >= expired) continue;
-      if (Status gone = client.Delete(object.key, {}); !gone) return tl::unexpected(gone.error());
+      if (Status gone = client.Delete(object.key, {}); !gone) return std::unexpected(gone.error());
       has_deleted = true;
     }
     // The holder may have renewed its lock just before the deletion, so list again.
@@ -84,7 +84,7 @@ Result<std::unique_ptr<BucketLock>> BucketLock::Acquire(s3::Client& client,
         new BucketLock(client, stem, stem + std::to_string(client.random().Next()) + "."));
     const Result<std::vector<std::string>> others =
         WriteKeyAndListOthers(client, stem, lock->KeyOf(0));
-    if (!others) return tl::unexpected(others.error());
+    if (!others) return std::unexpected(others.error());
     if (others->empty()) {
       try {
         lock->renewer_ =
@@ -147,7 +147,7 @@ Status BucketLock::Renew(const s3::CallOptions& options) {
   const Result<s3::Listing> listing = client_.Put(next, LockContent, options).and_then([&] {
     return client_.List(stem_, options);
   });
-  if (!listing) return tl::unexpected(listing.error());
+  if (!listing) return std::unexpected(listing.error());
   if (FindLockKey(*listing, KeyOf(held_serial_)) == nullptr) {
     state_ = Fail(ErrorCode::kUnavailable,
                   "the lock " + client_.UrlOf(KeyOf(held_serial_)) +

@@ -95,7 +95,7 @@ class ObjectReader final : public StoreReader {
       std::string().swap(range_.bytes);
       Result<s3::Range> next =
           client_.Get(key_, position_, std::min<std::uint64_t>(kRangeBytes, size_ - position_));
-      if (!next) return tl::unexpected(next.error());
+      if (!next) return std::unexpected(next.error());
       if (next->object_size != size_ || next->etag != range_.etag) {
         return Fail(ErrorCode::kUnavailable, client_.UrlOf(key_) + " changed while it was read");
       }
@@ -155,7 +155,7 @@ class ObjectWriter final : public StoreWriter {
     return SendPart()
         .and_then(
             [&] { return client.CompleteUpload(*upload_, etags_, size_, bucket_.write_options); })
-        .map([this] { ForgetUpload(); });
+        .transform([this] { ForgetUpload(); });
   }
 
  private:
@@ -179,7 +179,7 @@ class ObjectWriter final : public StoreWriter {
 
   [[nodiscard]] Result<std::string> ReadPart() const {
     std::string bytes(part_->size(), '\0');
-    return tsm::ReadExactly(*part_->ReadFrom(0), bytes).map([&] { return std::move(bytes); });
+    return tsm::ReadExactly(*part_->ReadFrom(0), bytes).transform([&] { return std::move(bytes); });
   }
 
   Status SendPart() {
@@ -188,14 +188,14 @@ class ObjectWriter final : public StoreWriter {
           bucket_.client
               ->Put(marker_, BodyOf("an upload of influxd-ctl backup\n"), bucket_.write_options)
               .and_then([this] { return bucket_.client->BeginUpload(key_); });
-      if (!begun) return tl::unexpected(begun.error());
+      if (!begun) return std::unexpected(begun.error());
       upload_ = std::move(*begun);
     }
     Result<std::string> etag = bucket_.budget.RunWithReserved(part_->size(), [this] {
       return bucket_.client->PutPart(
           *upload_, etags_.size() + 1, [this] { return ReadPart(); }, bucket_.write_options);
     });
-    if (!etag) return tl::unexpected(etag.error());
+    if (!etag) return std::unexpected(etag.error());
     etags_.push_back(std::move(*etag));
     return {};
   }
@@ -245,7 +245,7 @@ class BucketStore final : public Store {
   Result<StoredFiles> ListFolder(const std::string& folder) override {
     const std::string prefix = KeyOf(folder.empty() ? "" : folder + "/");
     const Result<s3::Listing> listing = bucket_.client->List(prefix);
-    if (!listing) return tl::unexpected(listing.error());
+    if (!listing) return std::unexpected(listing.error());
     StoredFiles files;
     for (const s3::Object& object : listing->objects) {
       files.push_back(
@@ -270,7 +270,7 @@ class BucketStore final : public Store {
 
   Result<std::unique_ptr<StoreReader>> Open(const std::string& name) override {
     Result<s3::Range> first = bucket_.client->Get(KeyOf(name), 0, FirstRangeBytes(name));
-    if (!first) return tl::unexpected(first.error());
+    if (!first) return std::unexpected(first.error());
     return std::make_unique<ObjectReader>(*bucket_.client, KeyOf(name), std::move(*first));
   }
 
@@ -287,7 +287,7 @@ class BucketStore final : public Store {
   // Checks with a listing that the bucket exists. A write cannot check that, because some servers
   // create a missing bucket at the first write, even if its name was mistyped.
   Status Prepare() override {
-    return bucket_.client->List(KeyOf(std::string(kJournalName))).map([](auto&&) {});
+    return bucket_.client->List(KeyOf(std::string(kJournalName))).transform([](auto&&) {});
   }
 
   Status Lock() override {
@@ -298,7 +298,7 @@ class BucketStore final : public Store {
                            "after " +
                            std::to_string(kBucketLockExpiry.count()) + "s");
     });
-    if (!lock) return tl::unexpected(lock.error());
+    if (!lock) return std::unexpected(lock.error());
     bucket_.lock = std::move(*lock);
     if (const Status aborted = CleanUpUploads(); !aborted) {
       bucket_.options.warn(aborted.error().message +
@@ -351,7 +351,7 @@ class BucketStore final : public Store {
   Status CleanUpUploads() {
     const std::string stem = KeyOf(std::string(kUploadMarkerStem));
     const Result<s3::Listing> markers = bucket_.client->List(stem);
-    if (!markers) return tl::unexpected(markers.error());
+    if (!markers) return std::unexpected(markers.error());
     for (const s3::Object& marker : markers->objects) {
       std::string name = marker.key.substr(stem.size());
       if (!name.ends_with(kPendingEnding)) continue;
@@ -367,7 +367,7 @@ class BucketStore final : public Store {
   /// Aborts the uploads of interrupted runs, but not those of other programs or in other folders.
   Status AbortUploads(const std::string& prefix) {
     const auto uploads = bucket_.client->ListUploads(prefix);
-    if (!uploads) return tl::unexpected(uploads.error());
+    if (!uploads) return std::unexpected(uploads.error());
     for (const s3::Upload& upload : *uploads) {
       const std::string name = upload.key.substr(bucket_.options.prefix.size());
       if (name.find('/') != name.npos || !TimeInFileName(name) || !name.ends_with(".tar.gz"))

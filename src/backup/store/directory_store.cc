@@ -102,7 +102,7 @@ class DirectoryStore final : public Store {
 
   Result<StoredFiles> ListFolder(const std::string& folder) override {
     auto entries = files_.List(folder.empty() ? Directory() : PathOf(folder));
-    if (!entries) return tl::unexpected(entries.error());
+    if (!entries) return std::unexpected(entries.error());
     StoredFiles listed;
     listed.reserve(entries->size());
     for (DirectoryEntry& entry : *entries) listed.push_back({std::move(entry.name), entry.kind});
@@ -112,11 +112,11 @@ class DirectoryStore final : public Store {
   Result<std::unique_ptr<StoreReader>> Open(const std::string& name) override {
     Result<std::string> path = PathOf(name);
     if (IsLink(files_, *path)) path = FollowLink(*path);
-    if (!path) return tl::unexpected(path.error());
+    if (!path) return std::unexpected(path.error());
     Result<std::unique_ptr<File>> file = files_.Open(*path, OpenMode::kRead);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     const Result<std::uint64_t> size = (*file)->Size();
-    if (!size) return tl::unexpected(size.error());
+    if (!size) return std::unexpected(size.error());
     return std::make_unique<LocalReader>(std::move(*file), *size);
   }
 
@@ -134,7 +134,7 @@ class DirectoryStore final : public Store {
     if (!lock && lock.error().code == ErrorCode::kUnavailable) {
       return Annotate(lock.error(), "another backup uses the directory");
     }
-    if (!lock) return tl::unexpected(lock.error());
+    if (!lock) return std::unexpected(lock.error());
     lock_ = std::move(*lock);
     return {};
   }
@@ -142,7 +142,7 @@ class DirectoryStore final : public Store {
   Result<std::unique_ptr<StoreWriter>> Create(const std::string& name,
                                               std::optional<std::uint64_t>) override {
     auto file = files_.Open(PathOf(name + std::string(kPendingEnding)), OpenMode::kCreate);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     return std::make_unique<LocalWriter>(files_, std::move(*file), PathOf(name));
   }
 
@@ -155,7 +155,7 @@ class DirectoryStore final : public Store {
     if (!file && file.error().code == ErrorCode::kExists) {
       file = files_.Open(PathOf(kJournalName), OpenMode::kReadWrite);
     }
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     return std::make_unique<LocalJournal>(std::move(*file), kept.size());
   }
 

@@ -14,7 +14,7 @@ const StoredFile* FindStoredFile(const StoredFiles& files, std::string_view name
 
 Result<std::string> Store::Read(const std::string& name, std::uint64_t bytes_max) {
   const Result<std::unique_ptr<StoreReader>> file = Open(name);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const std::uint64_t size = (*file)->size();
   if (size > bytes_max) {
     return Fail(ErrorCode::kCorrupt, PathOf(name) + " has " + std::to_string(size) +
@@ -22,7 +22,7 @@ Result<std::string> Store::Read(const std::string& name, std::uint64_t bytes_max
                                          " were expected");
   }
   std::string bytes(size, '\0');
-  if (Status read = tsm::ReadExactly(**file, bytes); !read) return tl::unexpected(read.error());
+  if (Status read = tsm::ReadExactly(**file, bytes); !read) return std::unexpected(read.error());
   return bytes;
 }
 

@@ -31,7 +31,7 @@ Status CheckChecksumFile(FileSystem& files, const std::string& path, std::string
   }
   if (kind_of(checksum_path) == FileKind::kNone) return {};
   const Result<std::string> line = ReadNamedFile(files, checksum_path, kChecksumFileBytesMax);
-  if (!line) return tl::unexpected(line.error());
+  if (!line) return std::unexpected(line.error());
   return CheckChecksumLine(*line, checksum_path, path, bytes);
 }
 

@@ -60,7 +60,7 @@ bool IsDnsFailing(const std::string& own_address, const std::string& address,
           return !*is_over && name != host && LookupCodeOf(name) == 0;
         };
         if (LookupCodeOf(host) != EAI_AGAIN) return false;
-        return host.find('.') != std::string::npos || std::ranges::none_of(names, resolves);
+        return host.contains('.') || std::ranges::none_of(names, resolves);
       });
   std::future<bool> has_failed = lookup.get_future();
   try {

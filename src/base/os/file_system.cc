@@ -28,16 +28,16 @@ std::string TemporaryName(std::string_view name) { return std::string(name) + ".
 
 Result<std::string> ReadFile(FileSystem& files, const std::string& path, std::uint64_t bytes_max) {
   auto file = files.Open(path, OpenMode::kRead);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const auto size = (*file)->Size();
-  if (!size) return tl::unexpected(size.error());
+  if (!size) return std::unexpected(size.error());
   if (*size > bytes_max) {
     return Fail(ErrorCode::kCorrupt, path + " has " + std::to_string(*size) + " bytes; at most " +
                                          std::to_string(bytes_max) + " were expected");
   }
   std::string bytes(static_cast<std::size_t>(*size), '\0');
   const auto read = (*file)->ReadAt(0, bytes);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   bytes.resize(*read);
   return bytes;
 }
@@ -50,7 +50,7 @@ Status ReplaceFile(FileSystem& files, const std::string& directory, std::string_
     return removed;
   }
   auto file = files.Open(temporary, OpenMode::kCreate);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   Status status = (*file)->WriteAt(0, bytes);
   if (status) status = (*file)->Sync();
   if (status) status = files.Rename(temporary, JoinPath(directory, name));

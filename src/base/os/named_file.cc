@@ -20,7 +20,7 @@ namespace {
 /// Many times the size of a system's whole bundle of certificates.
 constexpr std::uint64_t kRereadBytesMax = 16 * limits::kMiB;
 
-tl::unexpected<Error> NamedFileError(std::string_view operation, const std::string& path) {
+std::unexpected<Error> NamedFileError(std::string_view operation, const std::string& path) {
   const int number = errno;
   const ErrorCode code = number == ENOENT   ? ErrorCode::kNotFound
                          : number == EACCES ? ErrorCode::kDenied
@@ -69,7 +69,7 @@ Result<std::string> RereadablePath(const std::string& path) {
   if (S_ISDIR(info.st_mode)) return Fail(ErrorCode::kPrecondition, path + ": it is not a file");
   if (S_ISREG(info.st_mode)) return path;
   const auto bytes = ReadFollowingLinks(path, kRereadBytesMax);
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   const int fd = ::memfd_create("copy", MFD_CLOEXEC);
   if (fd < 0 || ::write(fd, bytes->data(), bytes->size()) != std::ssize(*bytes)) {
     return NamedFileError("copy", path);

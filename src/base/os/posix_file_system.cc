@@ -48,7 +48,7 @@ ErrorCode CodeOf(int number) {
   }
 }
 
-tl::unexpected<Error> FailWith(int number, std::string_view operation, const std::string& path) {
+std::unexpected<Error> FailWith(int number, std::string_view operation, const std::string& path) {
   std::string message = path + ": " + std::string(operation) + ": ";
   message += number == ELOOP ? "it is a symbolic link" : std::generic_category().message(number);
   return Fail(CodeOf(number), std::move(message));
@@ -256,7 +256,7 @@ Result<std::unique_ptr<File>> PosixFileSystem::Open(const std::string& path, Ope
   if (mode == OpenMode::kRead) flags = O_RDONLY;
   if (mode == OpenMode::kCreate) flags = O_RDWR | O_CREAT | O_EXCL;
   auto fd = mode == OpenMode::kBlocks ? OpenForBlocks(path) : OpenPlain(path, flags);
-  if (!fd) return tl::unexpected(fd.error());
+  if (!fd) return std::unexpected(fd.error());
   return std::make_unique<PosixFile>(path, std::move(*fd), mode);
 }
 
@@ -272,7 +272,7 @@ Status PosixFileSystem::RemoveFile(const std::string& path) {
 
 Result<std::vector<DirectoryEntry>> PosixFileSystem::List(const std::string& directory) {
   auto fd = OpenDirectory(directory);
-  if (!fd) return tl::unexpected(fd.error());
+  if (!fd) return std::unexpected(fd.error());
   const int copy = ::fcntl(fd->get(), F_DUPFD_CLOEXEC, 0);
   if (copy < 0) return FailWith(errno, "list", directory);
   const std::unique_ptr<DIR, int (*)(DIR*)> stream(::fdopendir(copy), &::closedir);
@@ -308,14 +308,14 @@ Status PosixFileSystem::MakeDirectory(const std::string& path) {
 
 Status PosixFileSystem::RestrictDirectory(const std::string& path) {
   auto fd = OpenDirectory(path);
-  if (!fd) return tl::unexpected(fd.error());
+  if (!fd) return std::unexpected(fd.error());
   if (::fchmod(fd->get(), kDirectoryMode) != 0) return FailWith(errno, "change mode", path);
   return {};
 }
 
 Status PosixFileSystem::SyncDirectory(const std::string& path) {
   auto fd = OpenDirectory(path);
-  if (!fd) return tl::unexpected(fd.error());
+  if (!fd) return std::unexpected(fd.error());
   if (::fsync(fd->get()) != 0) return FailWith(errno, "fsync directory", path);
   return {};
 }
@@ -332,7 +332,7 @@ Result<FileStatus> PosixFileSystem::Stat(const std::string& path) {
 
 Result<std::unique_ptr<FileLock>> PosixFileSystem::Lock(const std::string& path) {
   auto fd = OpenPlain(path, O_RDWR | O_CREAT);
-  if (!fd) return tl::unexpected(fd.error());
+  if (!fd) return std::unexpected(fd.error());
   if (Retry([&] { return ::flock(fd->get(), LOCK_EX | LOCK_NB); }) != 0) {
     if (errno != EWOULDBLOCK) return FailWith(errno, "lock", path);
     return Fail(ErrorCode::kUnavailable, path + " is locked by " + HolderOf(fd->get()));

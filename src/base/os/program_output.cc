@@ -22,11 +22,11 @@ namespace {
 
 constexpr int kExitPollMs = 10;
 
-tl::unexpected<Error> ProgramFailure(const std::string& cause) {
+std::unexpected<Error> ProgramFailure(const std::string& cause) {
   return Fail(ErrorCode::kUnavailable, "the program " + cause);
 }
 
-tl::unexpected<Error> CannotRunProgram(int error) {
+std::unexpected<Error> CannotRunProgram(int error) {
   return ProgramFailure("cannot be run: " + std::generic_category().message(error));
 }
 
@@ -74,7 +74,7 @@ Result<std::string> ReadProgramOutput(const Clock& clock, std::vector<std::strin
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return CannotRunProgram(errno);
   UniqueFd pipe(ends[0]);
   const Result<pid_t> child = SpawnWithOutput(command, UniqueFd(ends[1]));
-  if (!child) return tl::unexpected(child.error());
+  if (!child) return std::unexpected(child.error());
   const Deadline deadline = clock.Now() + timeout;
   std::string output;
   int status = 0;

@@ -181,7 +181,7 @@ Result<UniqueFd> ListenTcp(const HostPort& at) {
   // As in Go, each spelling of the wildcard means both families, or the one that the host has.
   const bool is_wildcard = at.host.empty() || at.host == "0.0.0.0" || at.host == "::";
   auto addresses = Lookup({is_wildcard ? "" : at.host, at.port}, AI_PASSIVE);
-  if (!addresses) return tl::unexpected(addresses.error());
+  if (!addresses) return std::unexpected(addresses.error());
   // Every local address: the IPv6 one first, since it takes IPv4 as well. Of a name's addresses the
   // IPv4 one, as the original does: most machines call ::1 localhost too, and name it first.
   const int first_family = is_wildcard ? AF_INET6 : AF_INET;
@@ -231,7 +231,7 @@ Status ConnectOutcome(int fd, int* error_number) {
 
 Status ProbeTcp(const SocketAddress& to, std::chrono::milliseconds patience) {
   const auto socket = StartConnectTcp(to);
-  if (!socket) return tl::unexpected(socket.error());
+  if (!socket) return std::unexpected(socket.error());
   pollfd waiting{socket->get(), POLLOUT, 0};
   // A signal ends the wait early, which is a failure like another: whoever asks, asks again.
   if (::poll(&waiting, 1, static_cast<int>(patience.count())) != 1)

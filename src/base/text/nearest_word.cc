@@ -48,7 +48,7 @@ std::string SuggestWord(std::string_view typed, const std::vector<std::string_vi
   }
   if (nearest.empty() && typed.size() >= 3) {
     for (const std::string_view word : known) {
-      if (word.find(typed) != std::string_view::npos) nearest.push_back(word);
+      if (word.contains(typed)) nearest.push_back(word);
     }
   }
   if (nearest.empty() || nearest.size() > kSuggestionsMax) return "";

@@ -31,7 +31,7 @@ Result<SnapshotAnswer> DeltaSync::Parse(const http::ClientResponse& response,
   auto next = wire::ApplyDelta(*offer.base, response.body, GroupOf(response));
   if (!next) {
     has_rejected_.store(true);
-    return tl::unexpected(std::move(next.error()));
+    return std::unexpected(std::move(next.error()));
   }
   deltas_.Add();
   return SnapshotAnswer{std::move(*next), IsMarkedStale(response)};

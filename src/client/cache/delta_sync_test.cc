@@ -17,7 +17,7 @@ namespace almanac::client {
 namespace {
 
 bool UrlHas(const http::ClientRequest& request, std::string_view text) {
-  return request.url.find(text) != std::string::npos;
+  return request.url.contains(text);
 }
 
 /// Responds to each request that offers a base, and whose URL has `marker`, with `status` and junk.

@@ -117,7 +117,7 @@ TEST_F(Rollback, ThePollsNoticeItAfterTheyMeetBothFollowers) {
   service_.SetHook([polled = std::set<std::string>()](const std::string& server,
                                                       const http::ClientRequest& request) mutable {
     if (server == "m1:8091") return polled.size() < 2 ? Fault::kRefuse : Fault::kNone;
-    if (request.url.find("&wait=") != std::string::npos) polled.insert(server);
+    if (request.url.contains("&wait=")) polled.insert(server);
     return Fault::kNone;
   });
   StartServers();

@@ -42,7 +42,7 @@ std::optional<model::GroupId> GroupIn(std::string_view bytes) {
 
 Status MakeDirectories(FileSystem& files, const std::string& path) {
   const auto status = files.Stat(path);
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   if (status->kind != FileKind::kNone) return {};
   const std::size_t slash = path.find_last_of('/');
   if (slash != std::string::npos && slash > 0) {
@@ -63,7 +63,7 @@ Status SavedState::Prepare() {
 Status SavedState::Lock() {
   if (lock_ != nullptr) return {};
   auto lock = files_.Lock(JoinPath(directory_, kLockFile));
-  if (!lock) return tl::unexpected(lock.error());
+  if (!lock) return std::unexpected(lock.error());
   lock_ = std::move(*lock);
   return {};
 }
@@ -72,7 +72,7 @@ Result<std::vector<std::string>> SavedState::LoadServers() {
   const std::string path = JoinPath(directory_, kServersFile);
   const auto text = ReadFile(files_, path, limits::kMiB);
   if (!text && text.error().code == ErrorCode::kNotFound) return std::vector<std::string>();
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   auto servers = ParseServers(*text);
   if (!servers) return Annotate(servers.error(), path);
   return servers;
@@ -164,7 +164,7 @@ Result<std::optional<SavedState::Version>> SavedState::LoadVersion() {
   };
   const auto bytes = ReadFile(files_, path, kSnapshotBytesMax);
   if (!bytes && bytes.error().code == ErrorCode::kNotFound) return std::optional<Version>();
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   std::string_view content = *bytes;
   if (!content.starts_with(kMagic)) return corrupt("no saved metadata");
   ByteReader reader(content.substr(kMagic.size()));

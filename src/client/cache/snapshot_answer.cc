@@ -50,12 +50,12 @@ Result<SnapshotAnswer> Parse(const http::ClientResponse& response, Read read) {
   std::string_view data = response.body;
   if (http::HasToken(response.headers.Get("Content-Encoding").value_or(""), "gzip")) {
     auto plain = http::Gunzip(data, kSnapshotBytesMax);
-    if (!plain) return tl::unexpected(std::move(plain.error()));
+    if (!plain) return std::unexpected(std::move(plain.error()));
     unpacked = std::move(*plain);
     data = unpacked;
   }
   Result<model::PublicState> state = read(data);
-  if (!state) return tl::unexpected(std::move(state.error()));
+  if (!state) return std::unexpected(std::move(state.error()));
   return SnapshotAnswer{VersionOf(std::move(*state), GroupOf(response)), IsMarkedStale(response)};
 }
 
@@ -63,7 +63,7 @@ Result<SnapshotAnswer> Parse(const http::ClientResponse& response, Read read) {
 
 Result<ClusterPtr> DecodeVersion(std::string_view data, const model::GroupId& group) {
   auto state = wire::DecodeData(data);
-  if (!state) return tl::unexpected(std::move(state.error()));
+  if (!state) return std::unexpected(std::move(state.error()));
   return VersionOf(std::move(*state), group);
 }
 

@@ -26,7 +26,7 @@ constexpr std::chrono::milliseconds kPollPatience{250};
 Result<wire::Response> ResponseIn(const http::ClientResponse& answer) {
   if (http::HasToken(answer.headers.Get("Content-Encoding").value_or(""), "gzip")) {
     const auto plain = http::Gunzip(answer.body, limits::kBodyBytesMax);
-    if (!plain) return tl::unexpected(plain.error());
+    if (!plain) return std::unexpected(plain.error());
     return wire::DecodeResponse(*plain);
   }
   return wire::DecodeResponse(answer.body);

@@ -32,7 +32,7 @@ Result<std::shared_ptr<SharedConnections>> SharedConnections::Create(const TlsOp
   http::ClientOptions options = HttpOptions(tls);
   options.connections_kept_max = kConnectionsKeptMax;
   auto http = http::Client::Create(connections->clock_, std::move(options));
-  if (!http) return tl::unexpected(http.error());
+  if (!http) return std::unexpected(http.error());
   connections->http_ = std::move(*http);
   return connections;
 }

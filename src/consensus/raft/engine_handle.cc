@@ -231,7 +231,7 @@ Result<Ordered> EngineHandle::Propose(std::span<const std::string_view> batch) {
   if (code == ENG_OK) return Ordered{LogIndex(first), Term(term)};
   EngStatus status{};
   eng_status(engine_, &status);
-  return tl::unexpected(RefusalOf(code, status.transferee != 0));
+  return std::unexpected(RefusalOf(code, status.transferee != 0));
 }
 
 Result<Ordered> EngineHandle::ProposeEmpty() {
@@ -247,7 +247,7 @@ Result<Ordered> EngineHandle::ProposeChange(ChangeKind kind, RaftId id) {
   EngStatus status{};
   eng_status(engine_, &status);
   if (code == ENG_OK) return Ordered{LogIndex(index), Term(status.term)};
-  return tl::unexpected(RefusalOf(code, status.transferee != 0));
+  return std::unexpected(RefusalOf(code, status.transferee != 0));
 }
 
 Status EngineHandle::ProposeLeavingJoint() {
@@ -255,7 +255,7 @@ Status EngineHandle::ProposeLeavingJoint() {
   const std::int32_t code =
       eng_propose_conf(engine_, nullptr, 0, ENG_TRANSITION_AUTO, ToC({}), &index);
   if (code == ENG_OK) return {};
-  return tl::unexpected(RefusalOf(code, false));
+  return std::unexpected(RefusalOf(code, false));
 }
 
 std::optional<Configuration> EngineHandle::ApplyConfiguration(EntryType type,
@@ -270,13 +270,13 @@ std::optional<Configuration> EngineHandle::ApplyConfiguration(EntryType type,
 Status EngineHandle::ReadIndex(std::string_view context) {
   const std::int32_t code = eng_read_index(engine_, ToC(context));
   if (code == ENG_OK) return {};
-  return tl::unexpected(RefusalOf(code, false));
+  return std::unexpected(RefusalOf(code, false));
 }
 
 Status EngineHandle::Transfer(RaftId target) {
   const std::int32_t code = eng_transfer(engine_, target.value());
   if (code == ENG_OK) return {};
-  return tl::unexpected(RefusalOf(code, true));
+  return std::unexpected(RefusalOf(code, true));
 }
 
 std::optional<EngineReady> EngineHandle::TakeReady() {

@@ -30,7 +30,7 @@ void Membership::Start(ChangeKind kind, RaftId id, const Configuration& current,
   }
   const Result<ChangePreflight> preflight = CheckChange(kind, id, self_, current);
   if (!preflight) {
-    done(tl::unexpected(preflight.error()));
+    done(std::unexpected(preflight.error()));
     return;
   }
   if (*preflight == ChangePreflight::kAlreadySo) {
@@ -43,7 +43,7 @@ void Membership::Start(ChangeKind kind, RaftId id, const Configuration& current,
   }
   const Result<Ordered> at = engine.ProposeChange(kind, id);
   if (!at) {
-    done(tl::unexpected(at.error()));
+    done(std::unexpected(at.error()));
     return;
   }
   pending_ = Pending{kind, id, Step::kProposed, *at, std::move(done)};
@@ -77,7 +77,7 @@ void Membership::Advance(EngineHandle& engine) {
   pending_->step = Step::kProofProposed;
 }
 
-void Membership::FailPending(const Error& why) { Complete(tl::unexpected(why)); }
+void Membership::FailPending(const Error& why) { Complete(std::unexpected(why)); }
 
 void Membership::Complete(Status status) {
   // Taken out first: the callback may start the next change.

@@ -22,7 +22,7 @@ void Proposals::Collect(std::string payload, ProposeDone done) {
     return;
   }
   if (!limits_.HasRoom(collected_.size() + proposed_.size(), bytes_, payload.size())) {
-    done(tl::unexpected(TooManyProposals()));
+    done(std::unexpected(TooManyProposals()));
     return;
   }
   bytes_ += payload.size();
@@ -58,7 +58,7 @@ void Proposals::FailCollected(const Error& why) {
   // Moved out first: a callback may propose again.
   std::vector<Collected> failed = std::exchange(collected_, {});
   for (const Collected& c : failed) bytes_ -= c.payload.size();
-  for (Collected& c : failed) c.done(tl::unexpected(why));
+  for (Collected& c : failed) c.done(std::unexpected(why));
 }
 
 void Proposals::OnApplied(LogIndex index, Term term) {
@@ -79,7 +79,7 @@ void Proposals::OnApplied(LogIndex index, Term term) {
 void Proposals::FailProposed(const Error& why) {
   std::deque<Proposed> failed = std::exchange(proposed_, {});
   for (const Proposed& p : failed) bytes_ -= p.bytes;
-  for (Proposed& p : failed) p.done(tl::unexpected(why));
+  for (Proposed& p : failed) p.done(std::unexpected(why));
 }
 
 }  // namespace almanac::consensus::raft

@@ -64,7 +64,7 @@ Status RaftCore::Impl::Start(RecoveredLog recovered) {
   const HardState hard_state = HardStateAtStart(recovered, newest);
   Result<std::unique_ptr<EngineHandle>> engine =
       EngineHandle::Create(options_, hard_state, newest, recovered.entries);
-  if (!engine) return tl::unexpected(engine.error());
+  if (!engine) return std::unexpected(engine.error());
   engine_ = *std::move(engine);
   writes_.Start(hard_state);
   durable_term_ = recovered.hard_state.term;
@@ -89,7 +89,7 @@ Result<std::unique_ptr<SnapshotReader>> RaftCore::Impl::OpenSnapshot(const Snaps
 
 Status RaftCore::Impl::Restore(const SnapshotMeta& meta) {
   const Result<std::unique_ptr<SnapshotReader>> reader = OpenSnapshot(meta);
-  if (!reader) return tl::unexpected(reader.error());
+  if (!reader) return std::unexpected(reader.error());
   Status restored = environment_.state_machine.RestoreSnapshot(
       meta.index, meta.term, [&reader] { return (*reader)->Next(); });
   if (restored) OnRestored(meta);
@@ -248,7 +248,7 @@ void RaftCore::Impl::Change(ChangeKind kind, RaftId id, StatusDone done) {
     return;
   }
   if (is_isolated()) {
-    done(tl::unexpected(WhyIsolated()));
+    done(std::unexpected(WhyIsolated()));
     return;
   }
   membership_.Start(kind, id, configuration_, *engine_, std::move(done));
@@ -331,7 +331,7 @@ Result<std::unique_ptr<RaftCore>> RaftCore::Create(const RaftCoreOptions& option
                                                    RecoveredLog recovered) {
   auto impl = std::make_unique<Impl>(options, environment);
   if (Status started = impl->Start(std::move(recovered)); !started) {
-    return tl::unexpected(started.error());
+    return std::unexpected(started.error());
   }
   return std::unique_ptr<RaftCore>(new RaftCore(std::move(impl)));
 }

@@ -15,7 +15,7 @@ namespace almanac::consensus::raft {
 
 void ReadBarriers::Add(StatusDone done) {
   if (pending_ >= pending_max_) {
-    done(tl::unexpected(TooManyReads()));
+    done(std::unexpected(TooManyReads()));
     return;
   }
   ++pending_;
@@ -72,7 +72,7 @@ void ReadBarriers::FailAll(const Error& why) {
   proved_.clear();
   asked_context_.clear();
   pending_ = 0;
-  for (StatusDone& done : failed) done(tl::unexpected(why));
+  for (StatusDone& done : failed) done(std::unexpected(why));
 }
 
 }  // namespace almanac::consensus::raft

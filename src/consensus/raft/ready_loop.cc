@@ -171,7 +171,7 @@ void RaftCore::Impl::SendSnapshot(const OutgoingMessage& message) {
 void RaftCore::Impl::Install(const SnapshotMeta& received) {
   // Opened at once: the file may be pruned before its turn comes.
   Result<std::unique_ptr<SnapshotReader>> reader = OpenSnapshot(received);
-  if (!reader) return OnInstalled(received, tl::unexpected(reader.error()));
+  if (!reader) return OnInstalled(received, std::unexpected(reader.error()));
   applies_.AddSnapshot(*std::move(reader));
 }
 

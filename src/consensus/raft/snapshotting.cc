@@ -25,7 +25,7 @@ constexpr std::uint64_t kRetryStepBytesMax = 4 << 20;
 
 Status WriteSnapshot(SnapshotStore& store, const SnapshotMeta& meta, const StateCapture& capture) {
   Result<std::unique_ptr<SnapshotWriter>> writer = store.Create(meta);
-  if (!writer) return tl::unexpected(writer.error());
+  if (!writer) return std::unexpected(writer.error());
   const Status written =
       capture.WriteTo([&writer](std::string_view bytes) { return (*writer)->Append(bytes); });
   if (!written) return written;

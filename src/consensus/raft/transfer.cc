@@ -65,7 +65,7 @@ void LeadershipTransfer::OnTick() {
                          "no other member became the leader within an election timeout"));
 }
 
-void LeadershipTransfer::Fail(const Error& why) { Complete(tl::unexpected(why)); }
+void LeadershipTransfer::Fail(const Error& why) { Complete(std::unexpected(why)); }
 
 void LeadershipTransfer::Complete(Status status) {
   const std::optional<Pending> finished = std::exchange(pending_, std::nullopt);

@@ -79,7 +79,7 @@ Status AddShardsOfRemovedNodes(const backup::Repository& repository, const model
         return wire::DecodePortableBackup(bytes, previous.meta.file_name);
       });
   if (!saved) {
-    return backup::IsStoreFailure(saved.error()) ? tl::unexpected(saved.error()) : Status();
+    return backup::IsStoreFailure(saved.error()) ? std::unexpected(saved.error()) : Status();
   }
   const auto is_removed = [&](NodeId node) { return model::FindDataNode(live, node) == nullptr; };
   const auto was_down = [&](NodeId id) {
@@ -124,7 +124,7 @@ Status RecordAcceptedLosses(Invocation& invocation, const CurrentMetadata& metad
     manifest->may_miss_loss = true;
   }
   auto found = backup::FindEarlierPoints(repository.store(), repository.backups(), *manifest, lost);
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   for (const auto& [name, ids] : previous.earlier_points) {
     (*found)[name].insert(ids.begin(), ids.end());
   }

@@ -70,7 +70,7 @@ CommandResult CompareInOneJob(JobClient& client, std::span<backup::ShardWork* co
       std::string(model::kBackupRequestPrefix) + std::to_string(SystemRandom().Next());
   const JsonReply plan =
       client.Post("/entropy/compare", {{"shards", ids}, {"limit", "0"}, {"request", request}});
-  if (!plan) return tl::unexpected(plan.error());
+  if (!plan) return std::unexpected(plan.error());
   const std::uint64_t job = http::JsonNumber(*plan, "job");
   if (job == 0) return {};
   if (!AwaitComparison(client, job, patience)) {
@@ -79,7 +79,7 @@ CommandResult CompareInOneJob(JobClient& client, std::span<backup::ShardWork* co
                              ", which compares replicas, because it did not advance");
   }
   const JsonReply result = client.GetJob(job, "all", model::kTasksPerJobMax);
-  if (!result) return tl::unexpected(result.error());
+  if (!result) return std::unexpected(result.error());
   if (http::JsonText(*result, "state") == model::Name(model::JobState::kCancelled)) {
     client.invocation().out() << "Job " << job << " was cancelled, so the backup saves every "
                               << "replica of its remaining shards" << std::endl;

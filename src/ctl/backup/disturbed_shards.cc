@@ -70,15 +70,15 @@ class HolderWatch {
   std::set<std::uint64_t> announced_;
 };
 
-tl::expected<std::vector<boost::json::object>, CommandError> ReadRunningTasks(JobClient& jobs) {
+std::expected<std::vector<boost::json::object>, CommandError> ReadRunningTasks(JobClient& jobs) {
   const JsonReply list = jobs.Get("/jobs");
-  if (!list) return tl::unexpected(list.error());
+  if (!list) return std::unexpected(list.error());
   std::vector<boost::json::object> tasks;
   for (const boost::json::object& listed : http::JsonObjects(*list, "jobs")) {
     if (!http::JsonText(listed, "finished").empty()) continue;
     const JsonReply job = jobs.GetJob(http::JsonNumber(listed, "id"), "running",
                                       std::numeric_limits<std::size_t>::max());
-    if (!job) return tl::unexpected(job.error());
+    if (!job) return std::unexpected(job.error());
     for (boost::json::object& task : http::JsonObjects(*job, "tasks")) {
       tasks.push_back(std::move(task));
     }

@@ -49,14 +49,14 @@ Result<std::shared_ptr<backup::Store>> OpenBucketAt(Invocation& invocation, cons
   };
   Result<s3::Settings> settings =
       s3::ReadSettings(location.bucket, variable, *environment.files, run);
-  if (!settings) return tl::unexpected(settings.error());
+  if (!settings) return std::unexpected(settings.error());
   http::ClientOptions options;
   options.name = "s3";
   // -k does not apply, because it is meant for the cluster's own certificates.
   options.tls.ca_file = settings->ca_file.empty() ? environment.ca_file : settings->ca_file;
   if (!settings->uses_tls) options.tls.ca_file.clear();
   auto sender = http::Client::Create(environment.clock, std::move(options));
-  if (!sender) return tl::unexpected(sender.error());
+  if (!sender) return std::unexpected(sender.error());
   return backup::OpenBucket(
       std::make_unique<s3::Client>(environment.clock, random, std::move(*sender),
                                    std::move(*settings)),
@@ -71,13 +71,13 @@ std::string ScratchDirectory(const Environment& environment) {
   return named && !named->empty() ? *named : "/var/tmp";
 }
 
-tl::expected<std::shared_ptr<backup::Store>, CommandError> OpenLocation(
+std::expected<std::shared_ptr<backup::Store>, CommandError> OpenLocation(
     Invocation& invocation, const std::string& location) {
   const std::optional<std::string> scheme = SchemeOf(location);
   if (!scheme) return backup::OpenDirectory(*invocation.environment().files, location);
   // The errors do not quote the rest of the URL, which may contain a password.
   if (!EqualsIgnoreCase(location.substr(0, kBucketScheme.size()), kBucketScheme)) {
-    return tl::unexpected(CommandError{
+    return std::unexpected(CommandError{
         true, "backups cannot be stored at a location that begins with \"" + *scheme + ":\"",
         "give a directory, or s3://BUCKET/PREFIX"});
   }
@@ -88,34 +88,34 @@ tl::expected<std::shared_ptr<backup::Store>, CommandError> OpenLocation(
   return std::move(*store);
 }
 
-tl::expected<backup::BackupChoices, CommandError> FindBackupsAt(Invocation& invocation,
-                                                                const std::string& path) {
+std::expected<backup::BackupChoices, CommandError> FindBackupsAt(Invocation& invocation,
+                                                                 const std::string& path) {
   const auto [location, chosen] = path.ends_with(backup::kManifestEnding)
                                       ? SplitFilePath(path)
                                       : std::pair(path, std::string());
   const auto store = OpenLocation(invocation, location);
-  if (!store) return tl::unexpected(store.error());
+  if (!store) return std::unexpected(store.error());
   auto choices = backup::FindBackups(*store, chosen);
   if (!choices) return OperationError(choices.error().message);
   return std::move(*choices);
 }
 
-tl::expected<wire::Backup, CommandError> ReadMetadataBackup(Invocation& invocation,
-                                                            const std::string& path) {
+std::expected<wire::Backup, CommandError> ReadMetadataBackup(Invocation& invocation,
+                                                             const std::string& path) {
   FileSystem& files = *invocation.environment().files;
   const auto [location, name] = SplitFilePath(path);
   // A local file is read without a store, because it may be a pipe.
   std::shared_ptr<backup::Store> bucket;
   if (SchemeOf(path)) {
     auto opened = OpenLocation(invocation, location);
-    if (!opened) return tl::unexpected(opened.error());
+    if (!opened) return std::unexpected(opened.error());
     bucket = std::move(*opened);
   }
   const Result<std::string> bytes = bucket ? bucket->Read(name, client::kSnapshotBytesMax)
                                            : ReadNamedFile(files, path, client::kSnapshotBytesMax);
   if (!bytes) {
-    return tl::unexpected(CommandError{false, bytes.error().message,
-                                       "name a .meta file that influxd-ctl backup wrote"});
+    return std::unexpected(CommandError{false, bytes.error().message,
+                                        "name a .meta file that influxd-ctl backup wrote"});
   }
   auto decoded = wire::DecodeBackup(*bytes, path);
   if (!decoded) return OperationError(decoded.error().message);

@@ -23,16 +23,16 @@ namespace almanac::ctl {
 
 /// Returns the store for a directory or an s3:// URL, without changing it or sending a request. An
 /// unknown `scheme://` is a usage error.
-[[nodiscard]] tl::expected<std::shared_ptr<backup::Store>, CommandError> OpenLocation(
+[[nodiscard]] std::expected<std::shared_ptr<backup::Store>, CommandError> OpenLocation(
     Invocation& invocation, const std::string& location);
 
 /// Finds the backups that `path` selects. `path` names a directory, an s3:// prefix, or a manifest
 /// in either.
-[[nodiscard]] tl::expected<backup::BackupChoices, CommandError> FindBackupsAt(
+[[nodiscard]] std::expected<backup::BackupChoices, CommandError> FindBackupsAt(
     Invocation& invocation, const std::string& path);
 
 /// Reads a backup of the metadata, and checks it against its checksum file if it has one.
-[[nodiscard]] tl::expected<wire::Backup, CommandError> ReadMetadataBackup(Invocation& invocation,
-                                                                          const std::string& path);
+[[nodiscard]] std::expected<wire::Backup, CommandError> ReadMetadataBackup(Invocation& invocation,
+                                                                           const std::string& path);
 
 }  // namespace almanac::ctl

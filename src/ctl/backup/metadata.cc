@@ -14,7 +14,7 @@
 
 namespace almanac::ctl {
 
-tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation) {
+std::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation) {
   auto current = ReadCurrentMetadata(invocation);
   const std::string as_cluster = "a backup needs the cluster token: " +
                                  invocation.RunHereAs(kByClusterToken, invocation.command_line());
@@ -25,12 +25,12 @@ tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation
     return current;
   }
   if (const auto user = wire::FindUserWithoutHash(current->state)) {
-    return tl::unexpected(
+    return std::unexpected(
         CommandError{false, current->server + " sent no password hash for user \"" + *user + "\"",
                      as_cluster + "; if you used it, set this user's password again"});
   }
   const auto extras = ReadBackupExtras(invocation, *current);
-  if (!extras) return tl::unexpected(extras.error());
+  if (!extras) return std::unexpected(extras.error());
   // The extras, the state that only Almanac has, go first. Truncation of the file can be detected
   // only if it cuts into the metadata, which must therefore be last.
   current->bytes.insert(0, *extras);
@@ -41,7 +41,7 @@ tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation
 }
 
 // Outdated metadata could lack a shard, which the backup would then omit without reporting it.
-tl::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
+std::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
     Invocation& invocation, const backup::Selection& selection) {
   auto metadata = FetchMetadata(invocation);
   if (!metadata) return metadata;
@@ -50,7 +50,7 @@ tl::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
         "a backup of points needs current metadata; retry when there is a leader");
   }
   if (const Status known = backup::CheckSelection(metadata->state, selection); !known) {
-    return tl::unexpected(
+    return std::unexpected(
         CommandError{false, known.error().message, "see " + invocation.RunHere("show-shards")});
   }
   return metadata;

@@ -20,11 +20,11 @@ namespace almanac::ctl {
 
 /// Reads the metadata. The result's `bytes` are the content of a metadata backup file. Fails if the
 /// server has left out password hashes.
-[[nodiscard]] tl::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation);
+[[nodiscard]] std::expected<CurrentMetadata, CommandError> FetchMetadata(Invocation& invocation);
 
 /// Like FetchMetadata(), but also fails if the metadata may be out of date, or lacks something that
 /// `selection` names.
-[[nodiscard]] tl::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
+[[nodiscard]] std::expected<CurrentMetadata, CommandError> FetchMetadataForPointsBackup(
     Invocation& invocation, const backup::Selection& selection);
 
 /// Returns the response to a GET of `path`, or an empty object if the server is the reference's. If

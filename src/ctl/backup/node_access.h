@@ -79,7 +79,7 @@ template <typename Nodes>
                                                 const std::vector<model::Node>& nodes) {
   const std::optional<DataPort> port = IdentifyDataPort(invocation, nodes);
   if (!port || port->uses_tls == flags.data_tls) return {};
-  return tl::unexpected(CommandError{
+  return std::unexpected(CommandError{
       false, "data node " + port->address + (port->uses_tls ? " uses TLS" : " does not use TLS"),
       port->uses_tls ? "add -data-tls" : "leave out -data-tls"});
 }

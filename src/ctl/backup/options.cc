@@ -29,9 +29,9 @@ struct OwnBackupFlags {
   bool skip_compare = false;
 };
 
-tl::unexpected<CommandError> InvalidFlag(const std::string& flag, const std::string& value,
-                                         std::string next) {
-  return tl::unexpected(CommandError{true, "invalid -" + flag + ": " + value, std::move(next)});
+std::unexpected<CommandError> InvalidFlag(const std::string& flag, const std::string& value,
+                                          std::string next) {
+  return std::unexpected(CommandError{true, "invalid -" + flag + ": " + value, std::move(next)});
 }
 
 std::optional<std::uint64_t> ParseRate(std::string_view text) {
@@ -55,8 +55,8 @@ std::optional<std::uint64_t> ParseRate(std::string_view text) {
 }
 
 /// A flag that an action would ignore is refused, so that its effect is never assumed.
-tl::expected<BackupAction, CommandError> ParseAction(const CommandFlags& flags,
-                                                     const BackupOptions& options) {
+std::expected<BackupAction, CommandError> ParseAction(const CommandFlags& flags,
+                                                      const BackupOptions& options) {
   std::vector<std::pair<BackupAction, std::string>> actions;
   if (flags.strategy == "only-meta")
     actions.emplace_back(BackupAction::kOnlyMeta, "-strategy only-meta");
@@ -88,7 +88,7 @@ tl::expected<BackupAction, CommandError> ParseAction(const CommandFlags& flags,
 
 }  // namespace
 
-tl::expected<backup::Selection, CommandError> ParsePointSelection(const CommandFlags& flags) {
+std::expected<backup::Selection, CommandError> ParsePointSelection(const CommandFlags& flags) {
   backup::Selection selection{flags.database, flags.shards_policy, ShardId(), {}};
   if (!selection.policy.empty() && selection.database.empty()) return UsageError("-rp needs -db");
   if (!flags.backup_shard.empty()) {
@@ -109,7 +109,7 @@ tl::expected<backup::Selection, CommandError> ParsePointSelection(const CommandF
   return selection;
 }
 
-tl::expected<std::uint64_t, CommandError> ParseRateFlag(const CommandFlags& flags) {
+std::expected<std::uint64_t, CommandError> ParseRateFlag(const CommandFlags& flags) {
   const std::uint64_t rate = ParseRate(flags.backup_rate).value_or(0);
   if (flags.backup_rate.empty() || rate != 0) return rate;
   return InvalidFlag("rate", flags.backup_rate, "give at least 1KB, for example 50MiB");
@@ -150,10 +150,10 @@ FlagTable<CommandFlags> BackupFlags() {
   };
 }
 
-tl::expected<BackupOptions, CommandError> ParseBackupOptions(const CommandFlags& flags,
-                                                             const Arguments& arguments) {
+std::expected<BackupOptions, CommandError> ParseBackupOptions(const CommandFlags& flags,
+                                                              const Arguments& arguments) {
   if (auto taken = TakeArguments(arguments, {"the destination directory is required"}); !taken) {
-    return tl::unexpected(taken.error());
+    return std::unexpected(taken.error());
   }
   const std::string& strategy = flags.strategy;
   if (!strategy.empty() && strategy != "incremental" && strategy != "full" &&
@@ -168,7 +168,7 @@ tl::expected<BackupOptions, CommandError> ParseBackupOptions(const CommandFlags&
   }
   if (flags.wait < Duration::zero()) return UsageError("invalid -wait: must not be negative");
   const auto selection = ParsePointSelection(flags);
-  if (!selection) return tl::unexpected(selection.error());
+  if (!selection) return std::unexpected(selection.error());
   BackupOptions options;
   options.directory = arguments[0];
   options.is_full = flags.full_backup || strategy == "full";
@@ -184,9 +184,9 @@ tl::expected<BackupOptions, CommandError> ParseBackupOptions(const CommandFlags&
     return InvalidFlag("keep", flags.keep, "give a number of backups, at least 1");
   }
   const auto rate = ParseRateFlag(flags);
-  if (!rate) return tl::unexpected(rate.error());
+  if (!rate) return std::unexpected(rate.error());
   options.bytes_per_second = *rate;
-  return ParseAction(flags, options).map([&options](BackupAction action) {
+  return ParseAction(flags, options).transform([&options](BackupAction action) {
     options.action = action;
     return options;
   });

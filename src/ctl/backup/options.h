@@ -32,13 +32,13 @@ struct BackupOptions {
 };
 
 /// -db, -rp, -shard, -start and -end.
-[[nodiscard]] tl::expected<backup::Selection, CommandError> ParsePointSelection(
+[[nodiscard]] std::expected<backup::Selection, CommandError> ParsePointSelection(
     const CommandFlags& flags);
 /// In bytes a second; 0 without -rate.
-[[nodiscard]] tl::expected<std::uint64_t, CommandError> ParseRateFlag(const CommandFlags& flags);
+[[nodiscard]] std::expected<std::uint64_t, CommandError> ParseRateFlag(const CommandFlags& flags);
 
 [[nodiscard]] FlagTable<CommandFlags> BackupFlags();
-[[nodiscard]] tl::expected<BackupOptions, CommandError> ParseBackupOptions(
+[[nodiscard]] std::expected<BackupOptions, CommandError> ParseBackupOptions(
     const CommandFlags& flags, const Arguments& arguments);
 
 }  // namespace almanac::ctl

@@ -178,7 +178,7 @@ CommandResult VerdictOf(const backup::Manifest& manifest) {
               "that port needs a password, name an admin with -data-user and -data-pwd-file";
   }
   error.exit_status = kExitWithDoubts;
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 CommandResult PruneAndReport(Invocation& invocation, backup::Repository& repository,
@@ -210,7 +210,7 @@ CommandResult VerifyAndReport(Invocation& invocation, backup::Store& store) {
                             // restored.
                             if (decoded || decoded.error().code == ErrorCode::kPrecondition)
                               return Status();
-                            return Status(tl::unexpected(decoded.error()));
+                            return Status(std::unexpected(decoded.error()));
                           });
   if (!backups) return OperationError(backups.error().message);
   boost::json::array list;
@@ -234,7 +234,7 @@ CommandResult VerifyAndReport(Invocation& invocation, backup::Store& store) {
   }
   invocation.SetAnswer(JsonObject().Put("backups", list).ToString());
   if (!has_damage) return {};
-  return tl::unexpected(ExplainDamage(*backups));
+  return std::unexpected(ExplainDamage(*backups));
 }
 
 }  // namespace almanac::ctl

@@ -50,8 +50,8 @@ std::set<ShardId> IdsOf(const std::vector<backup::ShardWork>& shards) {
   return ids;
 }
 
-tl::unexpected<CommandError> BackupError(const Error& error, std::string next = "") {
-  return tl::unexpected(CommandError{false, error.message, std::move(next)});
+std::unexpected<CommandError> BackupError(const Error& error, std::string next = "") {
+  return std::unexpected(CommandError{false, error.message, std::move(next)});
 }
 
 /// Fails if no data node could be listed. Wrong connection settings would otherwise show only as a
@@ -60,7 +60,7 @@ CommandResult CheckAnyListed(Invocation& invocation, const backup::Listings& lis
   const auto is_listed = [](const auto& node) { return node.second.failure.empty(); };
   if (listings.empty() || std::ranges::any_of(listings, is_listed)) return {};
   const backup::Listing& first = listings.begin()->second;
-  return tl::unexpected(CommandError{
+  return std::unexpected(CommandError{
       false, "no data node responded: " + first.address + ": " + first.failure,
       "this machine must reach the data nodes' TCP port, and with -data-tls trust their "
       "certificates (-ca-file); see " +
@@ -105,9 +105,9 @@ class PointBackup {
     }
   }
 
-  tl::expected<BackupSummary, CommandError> Estimate() {
+  std::expected<BackupSummary, CommandError> Estimate() {
     const backup::Listings listings = nodes_->List();
-    if (auto any = CheckAnyListed(invocation_, listings); !any) return tl::unexpected(any.error());
+    if (auto any = CheckAnyListed(invocation_, listings); !any) return std::unexpected(any.error());
     WarnOfSilentNodes(listings);
     BackupSummary summary;
     summary.shards = shards_.size();
@@ -121,15 +121,15 @@ class PointBackup {
     return summary;
   }
 
-  tl::expected<BackupSummary, CommandError> Run(backup::Repository& repository,
-                                                CurrentMetadata* saved) {
+  std::expected<BackupSummary, CommandError> Run(backup::Repository& repository,
+                                                 CurrentMetadata* saved) {
     BackupSummary summary;
     std::map<ShardId, backup::ShardWork> done;
     if (saved->is_almanac) new_owners_ = NewOwners(invocation_, saved->state);
     for (int pass = 0; pass == 0 || (pass <= kRepetitionsMax && SelectDisturbed(done, *saved));
          ++pass) {
       const CommandResult passed = RunPass(repository, saved, &summary);
-      if (!passed) return tl::unexpected(passed.error());
+      if (!passed) return std::unexpected(passed.error());
       for (backup::ShardWork& shard : shards_) done.insert_or_assign(shard.path.id, shard);
       for (const ShardId id : summary.deleted) done.erase(id);
     }
@@ -170,7 +170,7 @@ class PointBackup {
     if (!lost.is_current) summary->manifest.may_miss_loss = true;
     AddDoubtsForLostShards(lost.shards);
     const auto deleted = CheckAgainstMetadata(repository, saved);
-    if (!deleted) return tl::unexpected(deleted.error());
+    if (!deleted) return std::unexpected(deleted.error());
     summary->deleted.insert(summary->deleted.end(), deleted->begin(), deleted->end());
     for (backup::ShardWork& shard : shards_) {
       if (shard.has_conflicts) {
@@ -268,7 +268,7 @@ class PointBackup {
     are_all_queues_seen_ = queues_.unseen.empty();
     std::vector<std::string>& unseen = manifest->unseen_queues;
     std::erase_if(queues_.unseen,
-                  [&](const auto& node) { return std::ranges::count(unseen, node.first) > 0; });
+                  [&](const auto& node) { return std::ranges::contains(unseen, node.first); });
     for (const auto& [address, reason] : queues_.unseen) unseen.push_back(address);
   }
 
@@ -341,7 +341,9 @@ class PointBackup {
       shard->are_copies_equal = shard->skips_comparison = false;
     }
     Compare(changed);
-    return Transfer(repository, changed).map([&](std::uint64_t more) { return *bytes + more; });
+    return Transfer(repository, changed).transform([&](std::uint64_t more) {
+      return *bytes + more;
+    });
   }
 
   Result<std::uint64_t> Transfer(backup::Repository& repository,
@@ -359,7 +361,7 @@ class PointBackup {
                                  std::bind_front(ReportSavedShard, std::ref(invocation_)),
                                  std::bind_front(ReportTransfers, std::ref(progress)),
                                  options_.preferred_node});
-    return transfers.Run(changed).map([&] { return transfers.bytes_read(); });
+    return transfers.Run(changed).transform([&] { return transfers.bytes_read(); });
   }
 
   /// The earlier archive of such a shard has points that the cluster no longer has. It stays with
@@ -385,9 +387,9 @@ class PointBackup {
 
   /// If shards were deleted during the backup, replaces the saved metadata with the current one.
   /// Otherwise a restore would create a dropped database without its points.
-  tl::expected<std::vector<ShardId>, CommandError> CheckAgainstMetadata(
+  std::expected<std::vector<ShardId>, CommandError> CheckAgainstMetadata(
       backup::Repository& repository, CurrentMetadata* saved) {
-    tl::expected<CurrentMetadata, CommandError> current;
+    std::expected<CurrentMetadata, CommandError> current;
     const auto read = [&]() -> Result<model::PublicState> {
       current = FetchMetadataForPointsBackup(invocation_, options_.selection);
       if (!current) return Fail(ErrorCode::kUnavailable, current.error().message);
@@ -397,7 +399,7 @@ class PointBackup {
         {*nodes_, options_.selection, read,
          std::min<Duration>(options_.patience, backup::kDropWaitTimeout)},
         shards_);
-    if (!deleted) return tl::unexpected(current.error());
+    if (!deleted) return std::unexpected(current.error());
     if (deleted->empty()) return *deleted;
     *saved = std::move(*current);
     const Status replaced = repository.ReplaceMeta(PortableMetaOf(*saved), saved->bytes.size());
@@ -429,11 +431,11 @@ class PointBackup {
 
 }  // namespace
 
-tl::expected<BackupSummary, CommandError> BackUpPoints(Invocation& invocation,
-                                                       const CommandFlags& flags,
-                                                       const BackupOptions& options,
-                                                       CurrentMetadata* metadata,
-                                                       backup::Repository& repository) {
+std::expected<BackupSummary, CommandError> BackUpPoints(Invocation& invocation,
+                                                        const CommandFlags& flags,
+                                                        const BackupOptions& options,
+                                                        CurrentMetadata* metadata,
+                                                        backup::Repository& repository) {
   auto access = OpenStatisticsAccess(invocation, flags);
   if (!access) return BackupError(access.error());
   const Status begun =
@@ -448,11 +450,11 @@ tl::expected<BackupSummary, CommandError> BackUpPoints(Invocation& invocation,
   return run.Run(repository, metadata);
 }
 
-tl::expected<BackupSummary, CommandError> EstimateBackup(Invocation& invocation,
-                                                         const CommandFlags& flags,
-                                                         const BackupOptions& options,
-                                                         const CurrentMetadata& metadata,
-                                                         backup::Store& store) {
+std::expected<BackupSummary, CommandError> EstimateBackup(Invocation& invocation,
+                                                          const CommandFlags& flags,
+                                                          const BackupOptions& options,
+                                                          const CurrentMetadata& metadata,
+                                                          backup::Store& store) {
   const Result<backup::StoredFiles> files = backup::ListIfExists(store);
   if (!files) return BackupError(files.error());
   const auto previous =

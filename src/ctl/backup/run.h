@@ -30,13 +30,13 @@ struct BackupSummary {
 };
 
 /// If shards are deleted during the run, it saves newer metadata, and returns that in `*metadata`.
-[[nodiscard]] tl::expected<BackupSummary, CommandError> BackUpPoints(
+[[nodiscard]] std::expected<BackupSummary, CommandError> BackUpPoints(
     Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
     CurrentMetadata* metadata, backup::Repository& repository);
 
 /// Uses only the nodes' listings, so it counts a shard as changed if its node has only restarted,
 /// or an earlier release wrote its archive.
-[[nodiscard]] tl::expected<BackupSummary, CommandError> EstimateBackup(
+[[nodiscard]] std::expected<BackupSummary, CommandError> EstimateBackup(
     Invocation& invocation, const CommandFlags& flags, const BackupOptions& options,
     const CurrentMetadata& metadata, backup::Store& store);
 

@@ -48,7 +48,7 @@ Result<StatisticsAccess> OpenStatisticsAccess(Invocation& invocation, const Comm
   http::ClientOptions options;
   options.tls = stream.tls;
   auto client = http::Client::Create(invocation.environment().clock, options);
-  if (!client) return tl::unexpected(client.error());
+  if (!client) return std::unexpected(client.error());
   return StatisticsAccess{std::make_unique<ClosingSender>(std::move(*client)), std::move(access)};
 }
 

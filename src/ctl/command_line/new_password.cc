@@ -21,8 +21,7 @@ constexpr std::size_t kNewPasswordBytesMax = 72;
 /// Why the server cannot store `password` as it is; empty if it can.
 std::string_view WhyNotStorable(std::string_view password) {
   if (password.empty()) return "is empty";
-  if (password.size() > kNewPasswordBytesMax || !IsUtf8Text(password) ||
-      password.find('\0') != std::string_view::npos) {
+  if (password.size() > kNewPasswordBytesMax || !IsUtf8Text(password) || password.contains('\0')) {
     return "must be valid UTF-8 of at most 72 bytes";
   }
   return "";

@@ -112,13 +112,13 @@ class AccessRun {
   }
 
  private:
-  [[nodiscard]] tl::unexpected<CommandError> Misuse(std::string message) const {
+  [[nodiscard]] std::unexpected<CommandError> Misuse(std::string message) const {
     return NewError(
         {true, std::move(message),
          "for the usage, run: " + invocation_.environment().program + " help " + kind_});
   }
 
-  [[nodiscard]] tl::unexpected<CommandError> Refused(const Refusal& refusal) const {
+  [[nodiscard]] std::unexpected<CommandError> Refused(const Refusal& refusal) const {
     std::string next;
     if (refusal.is_outcome_unknown()) {
       next = std::string(kMayHaveBeenDone) + invocation_.RunHere(kind_ + " list");

@@ -30,7 +30,7 @@ CommandResult SaveOnlyMeta(Invocation& invocation, backup::Store& store) {
   const Environment& environment = invocation.environment();
   const Instant began = environment.clock.Now();
   const auto fetched = FetchMetadata(invocation);
-  if (!fetched) return tl::unexpected(fetched.error());
+  if (!fetched) return std::unexpected(fetched.error());
   const std::string bytes = std::to_string(fetched->bytes.size());
   invocation.out() << "Backing up meta data... Done. " << bytes << " bytes transferred\n";
   const auto stamp = store.Prepare()
@@ -56,8 +56,8 @@ CommandResult SaveOnlyMeta(Invocation& invocation, backup::Store& store) {
 }
 
 /// The data node of -from; 0 without that flag.
-tl::expected<NodeId, CommandError> FindPreferredNode(const std::string& address,
-                                                     const std::vector<model::Node>& nodes) {
+std::expected<NodeId, CommandError> FindPreferredNode(const std::string& address,
+                                                      const std::vector<model::Node>& nodes) {
   constexpr std::size_t kNodesNamedMax = 10;
   if (address.empty()) return NodeId();
   std::vector<std::string> known;
@@ -65,10 +65,10 @@ tl::expected<NodeId, CommandError> FindPreferredNode(const std::string& address,
     if (node.tcp_address == address) return node.id;
     known.push_back(node.tcp_address);
   }
-  return tl::unexpected(CommandError{false,
-                                     "-from " + address + " is not a data node of this cluster",
-                                     "leave out -from, or give one of these TCP addresses: " +
-                                         AbridgeList(known, kNodesNamedMax)});
+  return std::unexpected(CommandError{false,
+                                      "-from " + address + " is not a data node of this cluster",
+                                      "leave out -from, or give one of these TCP addresses: " +
+                                          AbridgeList(known, kNodesNamedMax)});
 }
 
 /// Scripts for InfluxDB Enterprise save one shard after another into one directory. Here a restore
@@ -99,7 +99,7 @@ CommandResult CheckDirectoryOfShard(const Invocation& invocation, const CommandF
   if (flags.data_tls) words += " -data-tls";
   const std::string own = store.PathOf("shard-" + flags.backup_shard);
   const std::string held = backup::Describe(newest->selection);
-  return tl::unexpected(CommandError{
+  return std::unexpected(CommandError{
       false,
       store.PathOf(newest->name) + " is a backup of " + (held.empty() ? "all databases" : held) +
           ", and a directory holds only one selection",
@@ -126,29 +126,29 @@ CommandResult SavePoints(Invocation& invocation, const CommandFlags& given, Back
   const Environment& environment = invocation.environment();
   const Instant began = environment.clock.Now();
   auto metadata = FetchMetadataForPointsBackup(invocation, options.selection);
-  if (!metadata) return tl::unexpected(metadata.error());
+  if (!metadata) return std::unexpected(metadata.error());
   const CommandFlags flags =
       WithDetectedDataTls(invocation, given, metadata->state.data_nodes->nodes);
   if (auto fits = CheckDataTls(invocation, flags, metadata->state.data_nodes->nodes); !fits)
     return fits;
   const auto preferred = FindPreferredNode(flags.backup_from, metadata->state.data_nodes->nodes);
-  if (!preferred) return tl::unexpected(preferred.error());
+  if (!preferred) return std::unexpected(preferred.error());
   options.preferred_node = *preferred;
   if (CommandResult fits = CheckDirectoryOfShard(invocation, flags, options, *store); !fits)
     return fits;
   if (options.action == BackupAction::kEstimate) {
     return EstimateBackup(invocation, flags, options, *metadata, *store)
-        .map([&](const BackupSummary& summary) { ReportEstimate(invocation, summary); });
+        .transform([&](const BackupSummary& summary) { ReportEstimate(invocation, summary); });
   }
   const auto repository = backup::Repository::Lock(store);
   if (!repository) return OperationError(repository.error().message);
   if (!store->is_local()) {
     // The lock of a bucket may have been awaited, and shards may have been created meanwhile.
     metadata = FetchMetadataForPointsBackup(invocation, options.selection);
-    if (!metadata) return tl::unexpected(metadata.error());
+    if (!metadata) return std::unexpected(metadata.error());
   }
   const auto summary = BackUpPoints(invocation, flags, options, &*metadata, **repository);
-  if (!summary) return tl::unexpected(summary.error());
+  if (!summary) return std::unexpected(summary.error());
   WarnOfFutureName(invocation, summary->manifest.name);
   JsonObject answer =
       ReportBackup(invocation, options, *metadata, *summary, environment.clock.Now() - began);
@@ -172,7 +172,7 @@ CommandResult OnlyPrune(Invocation& invocation, const BackupOptions& options,
 CommandResult RunBackupAction(Invocation& invocation, const CommandFlags& flags,
                               const BackupOptions& options) {
   const auto store = OpenLocation(invocation, options.directory);
-  if (!store) return tl::unexpected(store.error());
+  if (!store) return std::unexpected(store.error());
   switch (options.action) {
     case BackupAction::kOnlyMeta:
       return SaveOnlyMeta(invocation, **store);

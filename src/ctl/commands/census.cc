@@ -68,9 +68,9 @@ std::string SizeCell(const boost::json::object& node) {
 }
 
 /// The response to GET `path`, whose member `list` is an array of objects.
-tl::expected<boost::json::object, CommandError> AskCensus(Invocation& invocation,
-                                                          const std::string& path,
-                                                          std::string_view list) {
+std::expected<boost::json::object, CommandError> AskCensus(Invocation& invocation,
+                                                           const std::string& path,
+                                                           std::string_view list) {
   const auto body = invocation.Get(kCluster, path + "?refresh=true");
   if (!body) return Failed(invocation, body.error());
   boost::json::object response = http::ParseJsonObject(*body);
@@ -86,7 +86,7 @@ tl::expected<boost::json::object, CommandError> AskCensus(Invocation& invocation
 CommandResult PrintDataNodeStates(Invocation& invocation, const std::string& cluster_json,
                                   const std::vector<ShownNode>& shown) {
   const auto census = AskCensus(invocation, "/data-nodes", "nodes");
-  if (!census) return tl::unexpected(census.error());
+  if (!census) return std::unexpected(census.error());
   boost::system::error_code error;
   boost::json::value answer = boost::json::parse(cluster_json, error);
   if (error || !answer.is_object()) return OperationError("the response is not a JSON object");
@@ -123,7 +123,7 @@ CommandResult PrintDataNodeStates(Invocation& invocation, const std::string& clu
 
 CommandResult ShowShardFaults(Invocation& invocation) {
   const auto health = AskCensus(invocation, "/shard-health", "shards");
-  if (!health) return tl::unexpected(health.error());
+  if (!health) return std::unexpected(health.error());
   if (auto led = CheckIsLed(invocation); !led) return led;
   invocation.SetAnswer(boost::json::serialize(*health));
   std::vector<TableRow> rows = {{"ID", "Database", "Retention Policy", "Health", "Desired Replicas",

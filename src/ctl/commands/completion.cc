@@ -73,7 +73,7 @@ if [[ $funcstack[1] == _influxd-ctl && $zsh_eval_context[-1] != file ]]; then _i
 /// "text json" for "text|json" and "[text|json]"; empty if `usage` starts with no choice.
 std::string ChoiceWords(std::string_view usage) {
   std::string words(usage.substr(0, usage.find(' ')));
-  if (words.find('|') == std::string::npos || words.starts_with('<')) return "";
+  if (!words.contains('|') || words.starts_with('<')) return "";
   std::erase_if(words, [](char c) { return c == '[' || c == ']'; });
   for (char& c : words) c = c == '|' ? ' ' : c;
   return words;

@@ -13,8 +13,8 @@ namespace {
 constexpr int kConflict = 409;
 
 /// The node that the server answers with.
-tl::expected<ShownNode, CommandError> PostForNode(Invocation& invocation, std::string path,
-                                                  FormFields form, const std::string& address) {
+std::expected<ShownNode, CommandError> PostForNode(Invocation& invocation, std::string path,
+                                                   FormFields form, const std::string& address) {
   Question question{"POST", kCluster, std::move(path), std::move(form), 200};
   question.always_warns = true;
   const auto body = invocation.Ask(question);
@@ -31,7 +31,7 @@ JsonObject FieldsOf(const ShownNode& node) {
 CommandResult AddData(Invocation& invocation, const CommandFlags& /*flags*/,
                       const Arguments& arguments) {
   const auto node = PostForNode(invocation, "/add-data", {{"addr", arguments[0]}}, arguments[0]);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   invocation.Report("Added data node " + std::to_string(node->id) + " at " + node->tcp_address,
                     FieldsOf(*node));
   return {};
@@ -78,7 +78,7 @@ CommandResult UpdateData(Invocation& invocation, const CommandFlags& /*flags*/,
   const auto node =
       PostForNode(invocation, "/update-data",
                   {{"oldAddr", arguments[0]}, {"newAddr", arguments[1]}}, arguments[1]);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   invocation.Report("Updated data node " + std::to_string(node->id) + " to " + node->tcp_address,
                     FieldsOf(*node));
   return {};

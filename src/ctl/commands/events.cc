@@ -95,7 +95,7 @@ class EventReader {
   }
 
  private:
-  [[nodiscard]] tl::expected<void, Refusal> Read(Duration wait) {
+  [[nodiscard]] std::expected<void, Refusal> Read(Duration wait) {
     Question question;
     question.address = kCluster;
     question.is_poll = wait > Duration::zero();
@@ -103,9 +103,9 @@ class EventReader {
                     "&wait=" + http::Escape(FormatGoDuration(wait)) + filter_;
     question.patience = kEventsPatience;
     const auto response = invocation_.Send(question);
-    if (!response) return tl::unexpected(response.error());
+    if (!response) return std::unexpected(response.error());
     if (!TakePage(response->body)) {
-      return tl::unexpected(
+      return std::unexpected(
           Refusal{200, "the response is not a page of events", invocation_.flags().bind});
     }
     return {};

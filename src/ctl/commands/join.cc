@@ -55,20 +55,20 @@ void Explain(Invocation& invocation, const NodeKind& kind, const std::string& no
 }
 
 /// The node as it was added, or why it was not.
-using Added = tl::expected<ShownNode, std::string>;
+using Added = std::expected<ShownNode, std::string>;
 
 Added Add(Invocation& invocation, const NodeKind& kind, const std::string& node,
           const std::string& target, bool verbose) {
   if (const auto found = FindNode(invocation, node, kind.type); !found || !*found) {
     if (verbose) Explain(invocation, kind, node, target, "");
-    return tl::unexpected("no " + std::string(kind.type) + " node found on " + node);
+    return std::unexpected("no " + std::string(kind.type) + " node found on " + node);
   }
   const auto body = invocation.Post(target, std::string(kind.route), {{"addr", node}}, 200);
   const auto added =
-      body ? ParseNode(*body) : Result<ShownNode>(tl::unexpected(ErrorOf(body.error())));
+      body ? ParseNode(*body) : Result<ShownNode>(std::unexpected(ErrorOf(body.error())));
   if (added) return *added;
   if (verbose) Explain(invocation, kind, node, target, added.error().message);
-  return tl::unexpected(added.error().message);
+  return std::unexpected(added.error().message);
 }
 
 boost::json::object ToJson(const Added& added) {
@@ -138,7 +138,7 @@ CommandResult Join(Invocation& invocation, const CommandFlags& flags, const Argu
     CommandError error{false, target + " is not a meta node",
                        "use the HTTP port of a meta node (default 8091)"};
     error.is_next_quiet = true;
-    return tl::unexpected(std::move(error));
+    return std::unexpected(std::move(error));
   }
   const std::string meta_address = LocalMetaAddress(invocation);
   const std::string data_address = LocalDataAddress(invocation);

@@ -21,11 +21,11 @@ bool Agrees(Invocation& invocation, const CommandFlags& flags, std::string_view 
 }
 
 /// The address of the node that was removed; empty: there was none, or the answer was no.
-using Left = tl::expected<std::string, CommandError>;
+using Left = std::expected<std::string, CommandError>;
 
 Left PrintFailure(Invocation& invocation, CommandError error) {
   invocation.out() << "  * Operation exited with error: " << error.message << "\n";
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 Left LeaveAsDataNode(Invocation& invocation, const CommandFlags& flags,
@@ -83,7 +83,7 @@ Left LeaveAsMetaNode(Invocation& invocation, const CommandFlags& flags,
     out << "  * No meta node found.\n";
     return "";
   }
-  tl::expected<bool, CommandError> is_member = true;
+  std::expected<bool, CommandError> is_member = true;
   if (status->leader.empty()) is_member = AwaitLeaderAt(invocation, address);
   if (!is_member) return PrintFailure(invocation, is_member.error());
   if (!*is_member) {

@@ -30,11 +30,11 @@ inline std::string JoinTarget(const std::vector<std::string>& arguments) {
 
 /// What answers at `address`; nothing unless it is a node of that type ("meta" or "data"). An error
 /// where somebody is there, and doesn't answer in time.
-inline tl::expected<std::optional<ShownStatus>, Refusal> FindNode(Invocation& invocation,
-                                                                  const std::string& address,
-                                                                  std::string_view type) {
+inline std::expected<std::optional<ShownStatus>, Refusal> FindNode(Invocation& invocation,
+                                                                   const std::string& address,
+                                                                   std::string_view type) {
   const auto body = AskStatus(invocation, address, type);
-  if (!body && body.error().code == ErrorCode::kTimeout) return tl::unexpected(body.error());
+  if (!body && body.error().code == ErrorCode::kTimeout) return std::unexpected(body.error());
   if (!body) {
     // The original says that nobody is there. People may wipe the machine then.
     const bool is_there =

@@ -82,7 +82,7 @@ class MaintenanceRun {
 
   CommandResult Start() {
     const JsonReply before = Send("start", /*is_dry_run=*/true);
-    if (!before) return tl::unexpected(before.error());
+    if (!before) return std::unexpected(before.error());
     if (flags_.dry_run) return PrintStartPlan(*before);
     const InterruptNote note(
         invocation_, node_ + " may be in maintenance, but must not stop yet; to end that, run: " +
@@ -98,7 +98,7 @@ class MaintenanceRun {
       // Undo only a maintenance that this run began. If an earlier run began it, the node may
       // already be stopped, and must stay in maintenance.
       if (may_be_in_maintenance && !before->contains("until")) EndAtOnce(&step.error());
-      return tl::unexpected(step.error());
+      return std::unexpected(step.error());
     }
     const std::vector<std::string> outages = TextsIn(*step, "outages");
     for (const std::string& outage : outages) {
@@ -124,7 +124,7 @@ class MaintenanceRun {
     JsonReply step = flags_.dry_run ? Send("end", /*is_dry_run=*/true) : Await("end");
     if (!step) {
       if (is_marked_) EndAtOnce(&step.error());
-      return tl::unexpected(step.error());
+      return std::unexpected(step.error());
     }
     if (flags_.dry_run) {
       return PrintPlan(invocation_, "maintenance",
@@ -162,7 +162,7 @@ class MaintenanceRun {
       const Refusal& refusal = answer.error();
       if ((refusal.status == 400 && refusal.kind != http::ErrorKind::kNoAdminUser) ||
           refusal.status == 409) {
-        return tl::unexpected(ExplainedError(refusal));
+        return std::unexpected(ExplainedError(refusal));
       }
       return Failed(invocation_, refusal);
     }
@@ -215,7 +215,7 @@ class MaintenanceRun {
           return http::JsonFlag(each, "needs-force") && http::JsonFlag(each, "permanent");
         });
     if (needs_force) error.next = "to accept the outage, add -force";
-    return tl::unexpected(std::move(error));
+    return std::unexpected(std::move(error));
   }
 
   /// Never fails: a remaining queue loses no point, and the confirmation reports any other problem.

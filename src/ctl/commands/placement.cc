@@ -96,7 +96,7 @@ void PrintPlacementNotes(Invocation& invocation, const boost::json::object& repl
 CommandResult ListPlacement(JobClient& client, const PlacementFlags& flags) {
   const JsonReply reply = client.Get(
       flags.database.empty() ? "/placement" : "/placement?db=" + http::Escape(flags.database));
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   Invocation& invocation = client.invocation();
   invocation.SetAnswer(boost::json::serialize(*reply));
   std::vector<TableRow> rows = {{"Database", "Rule", "Split", "Homes", "Nodes", "Replicas"}};
@@ -129,7 +129,7 @@ CommandResult SetPlacement(JobClient& client, const PlacementFlags& flags,
   if (flags.only_if_new) form.emplace_back("if-new", "true");
   if (flags.is_dry_run) form.emplace_back("dry-run", "true");
   const JsonReply reply = client.Post("/placement", std::move(form));
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   Invocation& invocation = client.invocation();
   invocation.SetAnswer(boost::json::serialize(*reply));
   if (!http::JsonFlag(*reply, "stored")) {
@@ -178,7 +178,7 @@ CommandResult RunPlacement(Invocation& invocation, const CommandFlags& all_flags
 CommandResult ListMinReplicas(JobClient& client, const PlacementFlags& flags) {
   const JsonReply reply = client.Get(
       flags.database.empty() ? "/placement" : "/placement?db=" + http::Escape(flags.database));
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   Invocation& invocation = client.invocation();
   invocation.SetAnswer(boost::json::serialize(*reply));
   // A server of an earlier release has no minimum.
@@ -214,7 +214,7 @@ CommandResult RunMinReplicas(Invocation& invocation, const CommandFlags& all_fla
   if (flags.is_for_inherited) form.emplace_back("inherited", "true");
   if (flags.is_dry_run) form.emplace_back("dry-run", "true");
   const JsonReply reply = client.Post("/min-replicas", std::move(form));
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   invocation.SetAnswer(boost::json::serialize(*reply));
   if (flags.is_for_inherited && !http::JsonFlag(*reply, "stored")) {
     invocation.out() << "Nothing was changed: no database has an inherited exception\n";

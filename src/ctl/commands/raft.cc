@@ -15,7 +15,7 @@ namespace {
 
 struct MemberView {
   ShownMember member;
-  tl::expected<ShownState, Refusal> state;
+  std::expected<ShownState, Refusal> state;
 };
 
 std::string RoleOf(const MemberView& view) {

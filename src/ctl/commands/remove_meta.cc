@@ -63,7 +63,7 @@ CommandResult RemoveByAdmin(Invocation& invocation, const CommandFlags& flags,
     auto error = Failed(invocation, body.error()).value();
     error.next = NextStep(body.error(), invocation, address);
     error.is_next_quiet = false;
-    return tl::unexpected(std::move(error));
+    return std::unexpected(std::move(error));
   }
   const auto warnings = ParseWarnings(*body);
   if (!warnings) return OperationError(warnings.error().message);
@@ -91,7 +91,7 @@ CommandResult RemoveLive(Invocation& invocation, const std::string& address) {
   }
   if (status->leader.empty()) {
     const auto is_member = AwaitLeaderAt(invocation, address);
-    if (!is_member) return tl::unexpected(is_member.error());
+    if (!is_member) return std::unexpected(is_member.error());
     if (!*is_member) return OperationError(address + " is not part of a cluster");
   }
   if (const auto left = AskToLeave(invocation, address); !left) {
@@ -120,7 +120,7 @@ CommandResult CheckByList(Invocation& invocation, const CommandFlags& flags,
     // Servers go by the HTTP address alone.
     std::string reason = WhyNotTheSame(*state, address, flags.tcp_address);
     if (!reason.empty()) {
-      return tl::unexpected(CommandError{
+      return std::unexpected(CommandError{
           false, std::move(reason),
           "nothing was changed; give the HTTP and the Raft address of the same server"});
     }
@@ -149,7 +149,7 @@ CommandResult RequireRaftAddress(Invocation& invocation, const CommandFlags& fla
   }
   const std::string& line = invocation.command_line();
   const std::string command = "remove-meta -tcpAddr " + raft + line.substr(line.find(' '));
-  return tl::unexpected(
+  return std::unexpected(
       CommandError{true, std::string(kRaftAddressRequired), "run: " + invocation.Repeat(command)});
 }
 
@@ -178,7 +178,7 @@ CommandResult CheckRemoveMeta(const Invocation& invocation, const CommandFlags& 
     if (valid) return {};  // RequireRaftAddress() refuses it, after a look at the cluster.
     CommandError error{true, std::string(kRaftAddressRequired), valid.error().message};
     error.is_next_quiet = !ParseUnsigned(arguments[0]);
-    return tl::unexpected(std::move(error));
+    return std::unexpected(std::move(error));
   }
   if (auto checked = CheckAddress(arguments[0], kMetaPort); !checked) return checked;
   return flags.tcp_address.empty() ? CommandResult() : CheckAddress(flags.tcp_address, kRaftPort);

@@ -40,8 +40,8 @@ constexpr std::chrono::seconds kRestoreProbeTimeout{3};
 /// A dry run and -o json list every loss.
 constexpr std::size_t kLossesListedPerKind = 10;
 
-tl::unexpected<CommandError> NotRestored(const std::string& reason, std::string next = "") {
-  return tl::unexpected(CommandError{false, reason + "; nothing was restored", std::move(next)});
+std::unexpected<CommandError> NotRestored(const std::string& reason, std::string next = "") {
+  return std::unexpected(CommandError{false, reason + "; nothing was restored", std::move(next)});
 }
 
 /// Whether the extras hold roles or accounts. A restore then clears those before it writes the
@@ -141,19 +141,19 @@ class RestoreRun {
   /// Waits for a leader. Until it has one, Almanac responds with 503, and the reference with 400
   /// if it requires authentication, because it has not loaded its users yet.
   CommandResult ReadLive() {
-    tl::expected<CurrentMetadata, CommandError> read;
+    std::expected<CurrentMetadata, CommandError> read;
     static_cast<void>(Poll([&] {
       read = ReadCurrentMetadata(invocation_);
       return read ? read->is_confirmed : read.error().status != 503 && read.error().status != 400;
     }));
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
     if (!read->is_confirmed) {
       return NotRestored(read->server + " knows no leader",
                          "start a majority of the meta servers, or form the cluster with add-meta");
     }
     live_ = std::move(*read);
     auto extras = ReadBackupExtras(invocation_, live_);
-    if (!extras) return tl::unexpected(extras.error());
+    if (!extras) return std::unexpected(extras.error());
     live_extras_ = std::move(*extras);
     return {};
   }
@@ -236,11 +236,11 @@ class RestoreRun {
   }
 
   /// The Index after the command.
-  tl::expected<MetaIndex, CommandError> Execute(const model::Command& command) {
+  std::expected<MetaIndex, CommandError> Execute(const model::Command& command) {
     return Post("/execute", wire::EncodeCommand(command));
   }
 
-  tl::expected<MetaIndex, CommandError> Post(std::string path, std::string request) {
+  std::expected<MetaIndex, CommandError> Post(std::string path, std::string request) {
     Question question;
     question.method = "POST";
     question.address = live_.address();
@@ -258,7 +258,7 @@ class RestoreRun {
     if (index) return *index;
     const std::string cause =
         response ? response->error.value_or("the response has no Index") : response.error().message;
-    return tl::unexpected(CommandError{false, live_.server + ": " + cause, check});
+    return std::unexpected(CommandError{false, live_.server + ": " + cause, check});
   }
 
   CommandResult Write() {
@@ -272,7 +272,7 @@ class RestoreRun {
       invocation_.Warn("node labels and roles were not restored, because " + live_.server +
                        " is not an Almanac server");
     }
-    if (!index) return tl::unexpected(index.error());
+    if (!index) return std::unexpected(index.error());
     invocation_.Report("Restored the metadata at Index " + std::to_string(index->value()),
                        JsonObject()
                            .Number("index", index->value())
@@ -322,7 +322,7 @@ class RestoreRun {
       return behind.empty();
     });
     if (have_applied) return {};
-    return tl::unexpected(CommandError{
+    return std::unexpected(CommandError{
         false, "the metadata was restored, but " + *behind.begin() + " has not applied it yet",
         "keep data nodes away from that server until it has caught up"});
   }
@@ -349,7 +349,7 @@ CommandResult RestoreMetadata(Invocation& invocation, const CommandFlags& flags,
   if (auto checked = CheckMetadataRestoreFlags(flags); !checked) return checked;
   CHECK(invocation.environment().files != nullptr);
   auto backup = ReadMetadataBackup(invocation, arguments[0]);
-  if (!backup && backup.error().is_usage) return tl::unexpected(backup.error());
+  if (!backup && backup.error().is_usage) return std::unexpected(backup.error());
   if (!backup) return NotRestored(backup.error().message, backup.error().next);
   return RestoreRun(invocation, flags, std::move(*backup)).Run();
 }

@@ -83,7 +83,7 @@ CommandResult TruncateShards(Invocation& invocation, const CommandFlags& flags,
   // A server that does not know `db` would cut every database.
   if (!flags.database.empty()) {
     const auto plan = PlanTruncateShards(invocation, flags, {});
-    if (!plan) return tl::unexpected(plan.error());
+    if (!plan) return std::unexpected(plan.error());
   }
   const auto truncated = invocation.Send({.method = "POST",
                                           .address = kCluster,

@@ -57,7 +57,7 @@ class Watcher {
 
  private:
   /// An answer that is not older than what is known here; anything else is a failure of the server.
-  tl::expected<client::Installed, Refusal> Poll(Duration patience) {
+  std::expected<client::Installed, Refusal> Poll(Duration patience) {
     Question question;
     question.address = is_first_ ? kCluster : ring_.current();
     question.accepts_leaderless = true;
@@ -65,19 +65,19 @@ class Watcher {
     question.patience = patience;
     question.max_response_bytes = client::kSnapshotBytesMax;
     auto response = invocation_.Send(question);
-    if (!response) return tl::unexpected(response.error());
+    if (!response) return std::unexpected(response.error());
     if (is_first_) ring_ = ServerRing(invocation_.flags().bind);
     auto answer = client::ParseSnapshot(*response);
-    if (!answer) return tl::unexpected(Refusal{200, answer.error().message, ring_.current()});
+    if (!answer) return std::unexpected(Refusal{200, answer.error().message, ring_.current()});
     const auto installed =
         cell_.Install(std::move(answer->cluster), invocation_.environment().clock.Now(),
                       /*is_from_member=*/true);
     if (installed == client::Installed::kOlder) {
-      return tl::unexpected(
+      return std::unexpected(
           Refusal{200, "the server is behind the last index seen", ring_.current()});
     }
     if (installed == client::Installed::kOtherGroup) {
-      return tl::unexpected(
+      return std::unexpected(
           Refusal{200, "the server is not a member of this cluster", ring_.current()});
     }
     servers_.LearnMembers(client::GroupOf(*response), client::MembersOf(*response));
@@ -87,7 +87,7 @@ class Watcher {
 
   /// Servers that live hold a poll for as long as nothing changes.
   [[nodiscard]] Sent PingIfQuiet(const Refusal& refusal) {
-    if (refusal.code != ErrorCode::kTimeout) return tl::unexpected(refusal);
+    if (refusal.code != ErrorCode::kTimeout) return std::unexpected(refusal);
     Question question;
     question.address = ring_.current();
     question.path = "/ping";

@@ -13,8 +13,8 @@
 namespace almanac::ctl {
 namespace {
 
-tl::expected<CurrentMetadata, CommandError> ReadCopyOf(Invocation& invocation,
-                                                       const std::string& address) {
+std::expected<CurrentMetadata, CommandError> ReadCopyOf(Invocation& invocation,
+                                                        const std::string& address) {
   Question question;
   question.address = address;
   question.path = "/?index=0&consistent=true";
@@ -39,7 +39,7 @@ const model::Node* MetaNodeAt(const model::PublicState& state, const std::string
 
 }  // namespace
 
-tl::expected<CurrentMetadata, CommandError> ReadCurrentMetadata(Invocation& invocation) {
+std::expected<CurrentMetadata, CommandError> ReadCurrentMetadata(Invocation& invocation) {
   const std::string& bind = invocation.flags().bind;
   auto copy = ReadCopyOf(invocation, kCluster);
   if (!copy || copy->is_almanac) return copy;
@@ -55,8 +55,8 @@ tl::expected<CurrentMetadata, CommandError> ReadCurrentMetadata(Invocation& invo
   return current;
 }
 
-tl::expected<std::string, CommandError> ReadBackupExtras(Invocation& invocation,
-                                                         const CurrentMetadata& current) {
+std::expected<std::string, CommandError> ReadBackupExtras(Invocation& invocation,
+                                                          const CurrentMetadata& current) {
   if (!current.is_almanac) return "";
   Question question;
   question.address = current.address();

@@ -26,12 +26,12 @@ struct CurrentMetadata {
 };
 
 /// The encoded extras of a backup (wire/backup_codec.h); empty if the server has none or is older.
-[[nodiscard]] tl::expected<std::string, CommandError> ReadBackupExtras(
+[[nodiscard]] std::expected<std::string, CommandError> ReadBackupExtras(
     Invocation& invocation, const CurrentMetadata& current);
 
 /// Almanac responds after a read barrier. The reference has none and serves each server's own copy,
 /// so its leader is asked.
-[[nodiscard]] tl::expected<CurrentMetadata, CommandError> ReadCurrentMetadata(
+[[nodiscard]] std::expected<CurrentMetadata, CommandError> ReadCurrentMetadata(
     Invocation& invocation);
 
 }  // namespace almanac::ctl

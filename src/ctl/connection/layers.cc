@@ -47,7 +47,7 @@ Result<std::string> ProfileValue(const server::ProfileEntry& entry, const std::s
   if (entry.key == "profile") return Fail(ErrorCode::kInvalid, "is not allowed in a profile");
   if (entry.is_list && entry.key != "bind") return Fail(ErrorCode::kInvalid, "must not be a list");
   if (const Status valid = CheckFlagValue(*flag, entry.value); !valid) {
-    return tl::unexpected(valid.error());
+    return std::unexpected(valid.error());
   }
   const bool is_path = flag->value == "path" && !entry.value.empty();
   return is_path ? ProfilePath(entry.value, file, environment) : entry.value;
@@ -58,7 +58,7 @@ Result<server::Profiles> ReadProfiles(const Environment& environment, const std:
     return Fail(ErrorCode::kNotFound, "neither XDG_CONFIG_HOME nor HOME is set");
   }
   const auto bytes = ReadNamedFile(*environment.files, file, limits::kTomlFileBytesMax);
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   auto profiles = server::ParseProfiles(*bytes);
   if (!profiles) return Annotate(profiles.error(), file);
   return profiles;
@@ -97,7 +97,7 @@ Status SetFlag(std::string_view flag, const std::string& text, GlobalFlags* flag
 Layer CommandLineLayer(const GlobalFlags& parsed) {
   Layer layer;
   for (const FlagSpec<GlobalFlags>& flag : GlobalFlagTable()) {
-    if (std::ranges::find(parsed.named, flag.name) == parsed.named.end()) continue;
+    if (!std::ranges::contains(parsed.named, flag.name)) continue;
     layer[std::string(flag.name)] = {FlagText(flag, parsed), "flag"};
   }
   return layer;

@@ -142,7 +142,7 @@ class LeaderRequest {
     const Setback setback = SetbackOf(question_, sent);
     route_.has_waited_in_vain = setback == Setback::kNoLeader && !question_.is_poll;
     if (sent || !unknown_.has_value()) return sent;
-    if (setback != Setback::kNone) return tl::unexpected(*unknown_);
+    if (setback != Setback::kNone) return std::unexpected(*unknown_);
     sent.error().follows_unknown_outcome = true;
     return sent;
   }
@@ -190,10 +190,10 @@ class LeaderRequest {
     Outlook outlook;
     std::vector<std::string> probed;
     const auto has_leader = [&](const std::string& server) {
-      if (std::ranges::count(probed, server) > 0) return false;
+      if (std::ranges::contains(probed, server)) return false;
       probed.push_back(server);
       const std::optional<ShownState> state = StateOf(server);
-      if (!state || std::ranges::count(unfit_, server) > 0) return false;
+      if (!state || std::ranges::contains(unfit_, server)) return false;
       if (state->leader.empty()) {
         if (state->is_member) outlook.leaderless.push_back(server);
         if (outlook.server.empty() || (is_thorough && outlook.server == server_)) {

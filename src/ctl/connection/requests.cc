@@ -137,7 +137,7 @@ Status Invocation::CheckListed(const std::string& by, const std::string& address
   if (auth_ == AuthType::kNone || by == address) return {};
   const auto listed = SendAuthorized(Question{}, Hop{by, "/show-cluster", deadline});
   const auto cluster =
-      listed ? ParseCluster(listed->body) : Result<ShownCluster>(tl::unexpected(listed.error()));
+      listed ? ParseCluster(listed->body) : Result<ShownCluster>(std::unexpected(listed.error()));
   if (!cluster || listed->status != 200) {
     return Fail(ErrorCode::kUnavailable,
                 by + " did not list the meta nodes of its cluster (" +
@@ -156,8 +156,8 @@ Result<std::string> Invocation::FollowRedirect(const http::ClientResponse& respo
                                                std::string* path) {
   auto target = http::ParseRedirect(response.headers.Get("Location").value_or(""),
                                     flags_.bind_tls ? "https" : "http");
-  if (!target) return tl::unexpected(target.error());
-  const bool is_voter = std::ranges::count(VotersIn(response.headers), target->address) > 0;
+  if (!target) return std::unexpected(target.error());
+  const bool is_voter = std::ranges::contains(VotersIn(response.headers), target->address);
   if (!is_voter && !CheckListed(from, target->address, deadline)) {
     return Fail(ErrorCode::kDenied, from + " redirects to " + target->address +
                                         ", which is not a meta node of its cluster, so no "
@@ -263,7 +263,7 @@ Sent Invocation::SendAndFollow(const Question& question, Deadline deadline, Clus
   unfollowed.is_redirected = true;
   // Almanac's members disagree about the leader only during an election, and they can relay.
   if (route->group.empty()) unfollowed.code = ErrorCode::kDenied;
-  return tl::unexpected(std::move(unfollowed));
+  return std::unexpected(std::move(unfollowed));
 }
 
 Sent Invocation::ResultOf(const Question& question, const Hop& hop,
@@ -277,7 +277,7 @@ Sent Invocation::ResultOf(const Question& question, const Hop& hop,
     Refusal failure = is_silent ? plain : RefusalOf(to, response.error());
     // A member that is dying closes its connections as a Raft port does.
     if (!hop.group.empty() && failure.found.service == http::Service::kNotHttp) failure = plain;
-    return tl::unexpected(WithKnownOutcome(question, std::move(failure), is_overdue));
+    return std::unexpected(WithKnownOutcome(question, std::move(failure), is_overdue));
   }
   if (auto refusal = RefusalOf(to, question, *response)) {
     if (auth_ == AuthType::kJwt) ExplainRefusedToken(environment_.clock, *response, &*refusal);
@@ -287,7 +287,7 @@ Sent Invocation::ResultOf(const Question& question, const Hop& hop,
     refusal->group = GroupIn(response->headers);
     refusal->is_leaderless =
         refusal->kind != http::ErrorKind::kNoAdminUser && IsLeaderless(response->headers);
-    return tl::unexpected(WithKnownOutcome(question, std::move(*refusal)));
+    return std::unexpected(WithKnownOutcome(question, std::move(*refusal)));
   }
   // The original says nothing there, and scripts may take a word on stderr for a failure.
   const auto warning = response->headers.Get("Almanac-Warning");
@@ -313,7 +313,7 @@ bool Invocation::AskForPassword() {
 
 Answer Invocation::Ask(const Question& question) {
   auto response = Send(question);
-  if (!response) return tl::unexpected(std::move(response.error()));
+  if (!response) return std::unexpected(std::move(response.error()));
   return std::move(response->body);
 }
 

@@ -66,7 +66,7 @@ std::vector<ListedServer> ProbeStrangers(Invocation& invocation,
   std::vector<std::string> unprobed;
   std::vector<std::string> silent;
   for (const std::string& address : route->listed) {
-    if (std::ranges::count(route->members, address) > 0) continue;
+    if (std::ranges::contains(route->members, address)) continue;
     const auto known = std::ranges::find(probed, address, &ListedServer::address);
     if (known == probed.end()) {
       unprobed.push_back(address);

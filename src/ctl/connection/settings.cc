@@ -75,7 +75,7 @@ bool HasAllServers(const Layer& profile, const std::string& servers) {
   if (bind == profile.end()) return false;
   const std::vector<std::string> own = SplitServers(bind->second.text);
   return std::ranges::all_of(SplitServers(servers), [&own](const std::string& server) {
-    return std::ranges::find(own, server) != own.end();
+    return std::ranges::contains(own, server);
   });
 }
 
@@ -99,7 +99,7 @@ std::vector<std::string> ProfileWarnings(const Layers& layers, const Environment
 
 Result<Layers> GatherLayers(const Environment& environment, const GlobalFlags& parsed) {
   auto variables = EnvironmentLayer(environment);
-  if (!variables) return tl::unexpected(variables.error());
+  if (!variables) return std::unexpected(variables.error());
   Layers layers = {CommandLineLayer(parsed), std::move(*variables), Layer()};
   const std::string name = GivenText(layers, "profile");
   const bool takes_default = RankOf(layers, "profile") == kFromNowhere &&
@@ -112,7 +112,7 @@ Result<Layers> GatherLayers(const Environment& environment, const GlobalFlags& p
       !(profile && HasAllServers(*profile, GivenText(layers, "bind")))) {
     return layers;
   }
-  if (!profile) return tl::unexpected(profile.error());
+  if (!profile) return std::unexpected(profile.error());
   layers[kFromProfile] = std::move(*profile);
   return layers;
 }
@@ -121,7 +121,7 @@ Result<Layers> GatherLayers(const Environment& environment, const GlobalFlags& p
 
 Result<std::vector<std::string>> ApplySettings(const Environment& environment, GlobalFlags* flags) {
   auto gathered = GatherLayers(environment, *flags);
-  if (!gathered) return tl::unexpected(gathered.error());
+  if (!gathered) return std::unexpected(gathered.error());
   Layers& layers = *gathered;
   std::vector<std::string> warnings = ProfileWarnings(layers, environment);
   // -admin wins over -bind, so an -admin of lower precedence must not remain.

@@ -21,9 +21,9 @@ struct Facts {
   Plan plan;
 };
 
-tl::expected<Facts, CommandError> Gather(Invocation& invocation) {
+std::expected<Facts, CommandError> Gather(Invocation& invocation) {
   auto survey = Look(invocation, kCluster);
-  if (!survey) return tl::unexpected(survey.error());
+  if (!survey) return std::unexpected(survey.error());
   Facts facts{std::move(*survey), {}};
   if (facts.survey.IsWithoutLeader()) facts.plan.against.push_back(HasNoLeader(facts.survey.asked));
   return facts;
@@ -73,8 +73,8 @@ void CheckDataTls(const Clock& clock, const std::string& address, const Survey& 
 }
 
 /// The server examines the shards and the data nodes, so that the response stays small.
-tl::expected<ShownPreview, CommandError> AskPreview(Invocation& invocation,
-                                                    const FormFields& form) {
+std::expected<ShownPreview, CommandError> AskPreview(Invocation& invocation,
+                                                     const FormFields& form) {
   std::string path = "/dry-run";
   char separator = '?';
   for (const auto& [key, value] : form) {
@@ -126,7 +126,7 @@ void AddUnmergedLosses(const std::string& address, const ShownPreview& preview, 
 PlanResult PlanAddData(Invocation& invocation, const CommandFlags& /*flags*/,
                        const Arguments& arguments) {
   auto facts = Gather(invocation);
-  if (!facts) return tl::unexpected(facts.error());
+  if (!facts) return std::unexpected(facts.error());
   const std::string& address = arguments[0];
   Plan& plan = facts->plan;
   if (const ShownNode* there = facts->survey.FindData(address)) {
@@ -152,14 +152,14 @@ PlanResult PlanAddData(Invocation& invocation, const CommandFlags& /*flags*/,
 PlanResult PlanRemoveData(Invocation& invocation, const CommandFlags& flags,
                           const Arguments& arguments) {
   auto facts = Gather(invocation);
-  if (!facts) return tl::unexpected(facts.error());
+  if (!facts) return std::unexpected(facts.error());
   const std::string& address = arguments[0];
   Plan& plan = facts->plan;
   if (!CheckListed(address, &*facts)) return plan;
   const auto preview = AskPreview(
       invocation,
       {{"command", "remove-data"}, {"src", address}, {"force", flags.force ? "true" : "false"}});
-  if (!preview) return tl::unexpected(preview.error());
+  if (!preview) return std::unexpected(preview.error());
   plan.would.push_back("remove data node " + std::to_string(facts->survey.FindData(address)->id) +
                        " at " + address + ", an owner of " + Count(preview->owned, "shard"));
   if (preview->merged > 0) {
@@ -195,7 +195,7 @@ PlanResult PlanRemoveData(Invocation& invocation, const CommandFlags& flags,
 PlanResult PlanUpdateData(Invocation& invocation, const CommandFlags& /*flags*/,
                           const Arguments& arguments) {
   auto facts = Gather(invocation);
-  if (!facts) return tl::unexpected(facts.error());
+  if (!facts) return std::unexpected(facts.error());
   Plan& plan = facts->plan;
   if (!CheckListed(arguments[0], &*facts)) return plan;
   plan.would.push_back("make " + arguments[1] + " replace data node " +
@@ -215,14 +215,14 @@ PlanResult PlanUpdateData(Invocation& invocation, const CommandFlags& /*flags*/,
 PlanResult PlanCopyShard(Invocation& invocation, const CommandFlags& /*flags*/,
                          const Arguments& arguments) {
   auto facts = Gather(invocation);
-  if (!facts) return tl::unexpected(facts.error());
+  if (!facts) return std::unexpected(facts.error());
   const std::string& from = arguments[0];
   const std::string& to = arguments[1];
   Plan& plan = facts->plan;
   const auto preview =
       AskPreview(invocation,
                  {{"command", "copy-shard"}, {"src", from}, {"dest", to}, {"shard", arguments[2]}});
-  if (!preview) return tl::unexpected(preview.error());
+  if (!preview) return std::unexpected(preview.error());
   if (const std::string shard = ShardText(arguments[2], *preview, &plan); !shard.empty()) {
     plan.would.push_back(IsOwnedBy(*preview, to)
                              ? "merge the copies of " + shard + ", which " + to + " owns already"
@@ -239,7 +239,7 @@ PlanResult PlanCopyShard(Invocation& invocation, const CommandFlags& /*flags*/,
 PlanResult PlanRemoveShard(Invocation& invocation, const CommandFlags& flags,
                            const Arguments& arguments) {
   auto facts = Gather(invocation);
-  if (!facts) return tl::unexpected(facts.error());
+  if (!facts) return std::unexpected(facts.error());
   const std::string& from = arguments[0];
   Plan& plan = facts->plan;
   if (CheckListed(from, &*facts)) CheckUp(invocation, from, &plan);
@@ -247,7 +247,7 @@ PlanResult PlanRemoveShard(Invocation& invocation, const CommandFlags& flags,
                                                {"src", from},
                                                {"shard", arguments[1]},
                                                {"force", flags.force ? "true" : "false"}});
-  if (!preview) return tl::unexpected(preview.error());
+  if (!preview) return std::unexpected(preview.error());
   const std::string shard = ShardText(arguments[1], *preview, &plan);
   if (shard.empty()) return plan;
   plan.would.push_back("delete the copy of " + shard + " on " + from);
@@ -278,7 +278,7 @@ FormFields TruncationForm(const CommandFlags& flags) {
 PlanResult PlanTruncateShards(Invocation& invocation, const CommandFlags& flags,
                               const Arguments& /*arguments*/) {
   auto facts = Gather(invocation);
-  if (!facts) return tl::unexpected(facts.error());
+  if (!facts) return std::unexpected(facts.error());
   WallTime when = invocation.environment().clock.WallNow();
   if (__builtin_add_overflow(when.unix_nanos, flags.delay.count(), &when.unix_nanos)) {
     return OperationError("-delay is too large");
@@ -298,10 +298,10 @@ PlanResult PlanTruncateShards(Invocation& invocation, const CommandFlags& flags,
   const std::optional<std::size_t> chosen = preview ? preview->groups : std::nullopt;
   if (!chosen && !flags.database.empty()) {
     return preview ? OperationError("-db needs meta servers of version 0.12.0 or later")
-                   : tl::unexpected(preview.error());
+                   : std::unexpected(preview.error());
   }
   const CommandResult visited = chosen ? CommandResult() : VisitShards(invocation, kCluster, count);
-  if (!visited) return tl::unexpected(visited.error());
+  if (!visited) return std::unexpected(visited.error());
   facts->plan.would.push_back("end " + Count(chosen.value_or(groups.size()), "shard group") +
                               " at " + FormatGoTime(when) +
                               "; a group that starts later ends at its start");

@@ -111,7 +111,7 @@ Plan PlanToRemove(Invocation& invocation, const Survey& survey, const std::strin
 PlanResult PlanAddMeta(Invocation& invocation, const CommandFlags& /*flags*/,
                        const Arguments& arguments) {
   const auto survey = Look(invocation, kCluster);
-  if (!survey) return tl::unexpected(survey.error());
+  if (!survey) return std::unexpected(survey.error());
   return PlanToAdd(invocation, *survey, arguments[0]);
 }
 
@@ -120,7 +120,7 @@ PlanResult PlanRemoveMeta(Invocation& invocation, const CommandFlags& flags,
   // Without -force the node itself is asked to go, as the command does it.
   const bool asks_itself = !flags.force && !invocation.uses_admin();
   const auto survey = Look(invocation, asks_itself ? arguments[0] : kCluster);
-  if (!survey) return tl::unexpected(survey.error());
+  if (!survey) return std::unexpected(survey.error());
   Plan plan = PlanToRemove(invocation, *survey, arguments[0], flags.force);
   if (flags.force && survey->state) {
     std::string reason = WhyNotTheSame(*survey->state, arguments[0], flags.tcp_address);
@@ -132,7 +132,7 @@ PlanResult PlanRemoveMeta(Invocation& invocation, const CommandFlags& flags,
 PlanResult PlanTransferLeader(Invocation& invocation, const CommandFlags& /*flags*/,
                               const Arguments& arguments) {
   const auto survey = Look(invocation, kCluster);
-  if (!survey) return tl::unexpected(survey.error());
+  if (!survey) return std::unexpected(survey.error());
   if (!survey->state)
     return OperationError(survey->asked +
                           " does not report its Raft members; this command needs Almanac");
@@ -169,7 +169,7 @@ PlanResult PlanTransferLeader(Invocation& invocation, const CommandFlags& /*flag
 PlanResult PlanJoin(Invocation& invocation, const CommandFlags& /*flags*/,
                     const Arguments& arguments) {
   const auto survey = Look(invocation, JoinTarget(arguments));
-  if (!survey) return tl::unexpected(survey.error());
+  if (!survey) return std::unexpected(survey.error());
   const std::string meta = LocalMetaAddress(invocation);
   const std::string data = LocalDataAddress(invocation);
   Plan plan;
@@ -204,7 +204,7 @@ PlanResult PlanLeave(Invocation& invocation, const CommandFlags& /*flags*/,
       status &&
       (!status->leader.empty() || AskState(invocation, meta).value_or(ShownState()).is_member)) {
     const auto survey = Look(invocation, meta);
-    if (!survey) return tl::unexpected(survey.error());
+    if (!survey) return std::unexpected(survey.error());
     const Plan removal = PlanToRemove(invocation, *survey, meta, false);
     plan.would.insert(plan.would.end(), removal.would.begin(), removal.would.end());
     plan.against.insert(plan.against.end(), removal.against.begin(), removal.against.end());

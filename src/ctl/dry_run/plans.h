@@ -11,7 +11,7 @@
 
 namespace almanac::ctl {
 
-using PlanResult = tl::expected<Plan, CommandError>;
+using PlanResult = std::expected<Plan, CommandError>;
 
 PlanResult PlanAddData(Invocation& invocation, const CommandFlags& flags,
                        const Arguments& arguments);

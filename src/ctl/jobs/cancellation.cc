@@ -23,13 +23,13 @@ std::string OutcomeOf(const boost::json::object& task) {
   const std::string destination = http::JsonText(task, "dest");
   const std::vector<std::string> owners = http::JsonTexts(task, "owners");
   const bool has_ended = http::JsonText(task, "step") == "finished";
-  const bool has_joined = has_ended && std::ranges::count(owners, destination) > 0;
+  const bool has_joined = has_ended && std::ranges::contains(owners, destination);
   const bool is_done = http::JsonText(task, "result") == "done";
   if (action != "move" && action != "drop") {
     if (destination.empty()) return (is_done ? "has had its " : "is left without its ") + action;
     return (has_joined ? "has a replica on " : "gets no replica on ") + destination;
   }
-  if (std::ranges::count(owners, source) > 0) {
+  if (std::ranges::contains(owners, source)) {
     return "stays on " + source + (has_joined ? ", and " + destination + " is an owner too" : "");
   }
   return (action == "move" ? "has moved from " + source + " to " + destination

@@ -35,7 +35,7 @@ CommandResult RunGiveUpShards(JobClient& client, const CommandFlags& flags,
   JsonReply reply =
       client.Post("/give-up-shards",
                   {{flags.all ? "all" : "shards", flags.all ? "true" : ids}, {"dry-run", "true"}});
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   const std::vector<boost::json::object> shards = http::JsonObjects(*reply, "shards");
   if (shards.empty() || flags.dry_run) {
     invocation.SetAnswer(boost::json::serialize(*reply));
@@ -54,7 +54,7 @@ CommandResult RunGiveUpShards(JobClient& client, const CommandFlags& flags,
   ids.clear();
   for (const auto& shard : shards) ids += (ids.empty() ? "" : ",") + NumberText(shard, "shard");
   reply = client.Post("/give-up-shards", {{"shards", ids}});
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   invocation.SetAnswer(boost::json::serialize(*reply));
   invocation.out() << "Gave up " << FormatCount(shards.size(), "shard")
                    << "; no file was deleted\n";

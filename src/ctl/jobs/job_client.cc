@@ -87,10 +87,10 @@ JsonReply JobClient::GetJob(std::uint64_t id, std::string_view filter, std::size
   }
 }
 
-tl::expected<std::map<ShardId, std::uint64_t>, CommandError> JobClient::FindHolders(
+std::expected<std::map<ShardId, std::uint64_t>, CommandError> JobClient::FindHolders(
     const std::set<ShardId>& shards) {
   const JsonReply list = Get("/jobs");
-  if (!list) return tl::unexpected(list.error());
+  if (!list) return std::unexpected(list.error());
   std::map<ShardId, std::uint64_t> holders;
   for (const boost::json::object& listed : http::JsonObjects(*list, "jobs")) {
     // Comparisons are ignored: they change no copy, and the leader can start one at any time.
@@ -100,7 +100,7 @@ tl::expected<std::map<ShardId, std::uint64_t>, CommandError> JobClient::FindHold
     }
     const std::uint64_t id = http::JsonNumber(listed, "id");
     const JsonReply job = GetJob(id, "all", std::numeric_limits<std::size_t>::max());
-    if (!job) return tl::unexpected(job.error());
+    if (!job) return std::unexpected(job.error());
     for (const boost::json::object& task : http::JsonObjects(*job, "tasks")) {
       const ShardId shard(http::JsonNumber(task, "shard"));
       const std::string state = http::JsonText(task, "state");
@@ -115,7 +115,7 @@ bool JobClient::IsUploadingTo(NodeId node) {
   return list &&
          std::ranges::any_of(
              http::JsonObjects(*list, "jobs"), [node](const boost::json::object& job) {
-               return std::ranges::count(http::JsonNumbers(job, "uploads-to"), node.value()) > 0;
+               return std::ranges::contains(http::JsonNumbers(job, "uploads-to"), node.value());
              });
 }
 

@@ -23,7 +23,7 @@
 
 namespace almanac::ctl {
 
-using JsonReply = tl::expected<boost::json::object, CommandError>;
+using JsonReply = std::expected<boost::json::object, CommandError>;
 
 /// The most moves, refusals or tasks that a server lists in one response.
 inline constexpr std::size_t kPageMax = 10'000;
@@ -60,7 +60,7 @@ class JobClient {
 
   /// Returns those of `shards` that a job still has to copy, repair or remove, each with the job's
   /// id.
-  [[nodiscard]] tl::expected<std::map<ShardId, std::uint64_t>, CommandError> FindHolders(
+  [[nodiscard]] std::expected<std::map<ShardId, std::uint64_t>, CommandError> FindHolders(
       const std::set<ShardId>& shards);
 
   /// Whether a job is uploading to the node. False if the leader does not say.

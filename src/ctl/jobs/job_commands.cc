@@ -64,7 +64,7 @@ CommandResult RunRebalance(JobClient& client, const CommandFlags& flags, const A
 CommandResult RunClearFull(JobClient& client, const CommandFlags& flags, const Arguments& words) {
   if (auto valid = Expect(words, {"tcpAddr"}); !valid) return valid;
   JsonReply reply = client.Post("/clear-full", WithDryRun({{"node", words[0]}}, flags));
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   client.invocation().SetAnswer(boost::json::serialize(*reply));
   const char* effect = flags.dry_run ? " would take copies again" : " takes copies again";
   PrintWrapped(words[0] + ((*reply)["was-full"] == true ? effect : " is not marked as full"),
@@ -85,15 +85,16 @@ CommandResult UndoDrain(JobClient& client, const CommandFlags& flags, const std:
   Invocation& invocation = client.invocation();
   const auto undone =
       client.Post("/drain", WithDryRun({{"node", node}, {"cancel", "true"}}, flags));
-  if (!undone) return tl::unexpected(undone.error());
+  if (!undone) return std::unexpected(undone.error());
   invocation.SetAnswer(boost::json::serialize(*undone));
   PrintWrapped(node + (flags.dry_run ? " would take" : " takes") + " new shards", invocation.out());
   for (const std::uint64_t id : http::JsonNumbers(*undone, "cancelled-jobs")) {
     invocation.out() << (flags.dry_run ? "Would cancel job " : "Cancelling job ") << id << "\n";
     if (!flags.dry_run && flags.wait > Duration::zero()) {
-      if (auto ended = client.Await({id, flags.wait}); !ended) return tl::unexpected(ended.error());
+      if (auto ended = client.Await({id, flags.wait}); !ended)
+        return std::unexpected(ended.error());
     }
-    if (auto told = PrintCancellation(client, id); !told) return tl::unexpected(told.error());
+    if (auto told = PrintCancellation(client, id); !told) return std::unexpected(told.error());
   }
   return {};
 }
@@ -141,7 +142,7 @@ CommandResult RunDrain(JobClient& client, const CommandFlags& flags, const Argum
   if (!drained || flags.dry_run || flags.wait == Duration::zero()) return drained;
   // An older job may have put a shard there in the meantime.
   const JsonReply rest = PlanRestOfDrain(client, node, flags.wait);
-  if (!rest) return tl::unexpected(rest.error());
+  if (!rest) return std::unexpected(rest.error());
   const std::uint64_t left =
       http::JsonNumber(*rest, "move-count") + http::JsonNumber(*rest, "refusal-count");
   if (left > 0) {
@@ -157,7 +158,7 @@ CommandResult KillOneTask(JobClient& client, const CommandFlags& flags, const st
                           FormFields form) {
   Invocation& invocation = client.invocation();
   JsonReply job = client.Post(path, WithDryRun(std::move(form), flags));
-  if (!job) return tl::unexpected(job.error());
+  if (!job) return std::unexpected(job.error());
   const auto task_of = [](const boost::json::object& reply) {
     const auto tasks = http::JsonObjects(reply, "tasks");
     return tasks.empty() ? boost::json::object() : tasks.front();
@@ -173,7 +174,7 @@ CommandResult KillOneTask(JobClient& client, const CommandFlags& flags, const st
                         [&task_of](const boost::json::object& reply) {
                           return http::JsonText(task_of(reply), "step") == "finished";
                         }});
-    if (!job) return tl::unexpected(job.error());
+    if (!job) return std::unexpected(job.error());
   }
   invocation.SetAnswer(boost::json::serialize(*job));
   PrintOutcomes(*job, invocation.out());
@@ -196,7 +197,7 @@ CommandResult RunCopyStatus(JobClient& client, const CommandFlags& /*flags*/,
                             const Arguments& words) {
   if (auto valid = Expect(words, {}); !valid) return valid;
   JsonReply copies = client.Get("/copy-shard-status");
-  if (!copies) return tl::unexpected(copies.error());
+  if (!copies) return std::unexpected(copies.error());
   PrintCopies(http::JsonObjects(*copies, "items"), client.invocation().out());
   client.invocation().SetAnswer(boost::json::serialize((*copies)["items"]));
   return {};
@@ -207,7 +208,7 @@ CommandResult ShowEntropy(JobClient& client, const CommandFlags& flags, FormFiel
   Invocation& invocation = client.invocation();
   form.emplace_back("limit", std::to_string(ListLimit(flags, kPageMax)));
   JsonReply plan = client.Post("/entropy/compare", WithRequestId(std::move(form)));
-  if (!plan) return tl::unexpected(plan.error());
+  if (!plan) return std::unexpected(plan.error());
   JsonReply result;
   if (const std::uint64_t job = http::JsonNumber(*plan, "job"); job != 0) {
     const Duration patience = flags.wait > Duration::zero() ? flags.wait : kComparePatience;
@@ -216,7 +217,7 @@ CommandResult ShowEntropy(JobClient& client, const CommandFlags& flags, FormFiel
                            .uses_stderr = true,
                            .waits_while_advancing = flags.wait == Duration::zero()});
     if (result) result = client.GetJob(job, "notable", kEveryTask);
-    if (!result) return tl::unexpected(result.error());
+    if (!result) return std::unexpected(result.error());
     (*plan)["result"] = *result;
   }
   invocation.SetAnswer(boost::json::serialize(*plan));
@@ -258,7 +259,7 @@ CommandResult RunEntropy(JobClient& client, const CommandFlags& flags, const Arg
 
 CommandResult ListJobs(JobClient& client, const CommandFlags& flags) {
   const auto reply = client.Get("/jobs");
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   client.invocation().SetAnswer(boost::json::serialize(*reply));
   std::ostream& out = client.invocation().out();
   const auto jobs = http::JsonObjects(*reply, "jobs");
@@ -280,7 +281,7 @@ CommandResult ListJobs(JobClient& client, const CommandFlags& flags) {
 CommandResult ShowOneJob(JobClient& client, const CommandFlags& flags, std::uint64_t id) {
   const std::size_t limit = ListLimit(flags, kEveryTask);
   JsonReply job = client.GetJob(id, "all", limit);
-  if (!job) return tl::unexpected(job.error());
+  if (!job) return std::unexpected(job.error());
   client.invocation().SetAnswer(boost::json::serialize(*job));
   std::vector<boost::json::object> tasks = http::JsonObjects(*job, "tasks");
   const std::uint64_t count = http::JsonNumber(*job, "shards");
@@ -288,7 +289,7 @@ CommandResult ShowOneJob(JobClient& client, const CommandFlags& flags, std::uint
     tasks.clear();
     for (const char* filter : {"running", "notable"}) {
       const JsonReply part = client.GetJob(id, filter, limit);
-      if (!part) return tl::unexpected(part.error());
+      if (!part) return std::unexpected(part.error());
       std::ranges::move(http::JsonObjects(*part, "tasks"), std::back_inserter(tasks));
     }
   }
@@ -319,14 +320,14 @@ CommandResult RunJobs(JobClient& client, const CommandFlags& flags, const Argume
                       ? client.GetJob(id, "all", 0)
                       : client.Post("/jobs/" + verb, WithDryRun({{"id", words[1]}}, flags));
   if (job && waits && verb == "cancel") job = client.Await({id, flags.wait});
-  if (!job) return tl::unexpected(job.error());
+  if (!job) return std::unexpected(job.error());
   if (flags.dry_run) {
     invocation.out() << "Would " << verb << " job " << id << "\n";
   } else if (verb != "show") {
     PrintWrapped("Job " + words[1] + " is " + http::JsonText(*job, "state"), invocation.out());
   }
   if (verb == "cancel") job = PrintCancellation(client, id);
-  if (!job) return tl::unexpected(job.error());
+  if (!job) return std::unexpected(job.error());
   const bool follows = waits && (verb == "show" || verb == "resume");
   CommandResult done = follows ? AwaitSuccess(client, id, flags.wait, &*job) : CommandResult();
   invocation.SetAnswer(boost::json::serialize(*job));
@@ -343,7 +344,7 @@ CommandResult RunNodeLabels(JobClient& client, const CommandFlags& flags, const 
   }
   JsonReply reply = client.Post(
       "/node-labels", WithDryRun({{"node", flags.node_id}, {words[0], flags.labels}}, flags));
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   Invocation& invocation = client.invocation();
   PrintWrapped("Data node " + NumberText(*reply, "node") +
                    (flags.dry_run ? " would have" : " has") + " the labels " +

@@ -89,7 +89,7 @@ std::size_t ListLimit(const CommandFlags& flags, std::size_t all) {
   return flags.verbose || flags.output == "json" ? all : kScreenful;
 }
 
-tl::unexpected<CommandError> JobUsageError(std::string message) {
+std::unexpected<CommandError> JobUsageError(std::string message) {
   return NewError(UsageError(std::move(message)).value());
 }
 
@@ -107,7 +107,7 @@ CommandResult AwaitSuccess(JobClient& client, std::uint64_t job, Duration patien
   Invocation& invocation = client.invocation();
   JsonReply ended = client.Await({job, patience});
   if (ended) ended = client.GetJob(job, "notable", kScreenful);
-  if (!ended) return tl::unexpected(ended.error());
+  if (!ended) return std::unexpected(ended.error());
   (*answer)["result"] = *ended;
   const std::string state = http::JsonText(*ended, "state");
   PrintTasks(http::JsonObjects(*ended, "tasks"), invocation.out());
@@ -129,7 +129,7 @@ CommandResult RunJobRequest(JobClient& client, const CommandFlags& flags,
     FormFields dry = form;
     dry.emplace_back("dry-run", "true");
     shown = client.Post(request.path, std::move(dry));
-    if (!shown) return tl::unexpected(shown.error());
+    if (!shown) return std::unexpected(shown.error());
     ShowJobPlan(invocation, *shown);
     const std::uint64_t count = http::JsonNumber(*shown, "move-count");
     const bool has_other_effect =
@@ -139,14 +139,14 @@ CommandResult RunJobRequest(JobClient& client, const CommandFlags& flags,
       return FinishWithoutJob(invocation, request, *shown);
     }
     const std::string effect = WasStartedEarlier(*shown) ? "Follow job " + NumberText(*shown, "job")
-                               : count == 0              ? request.other_effect
+                               : count == 0 ? request.other_effect
                                             : "Start a job for " + FormatCount(count, "shard");
     if (!invocation.Confirm(effect)) {
       return NewError({false, "not confirmed; nothing was changed", ""});
     }
   }
   JsonReply plan = client.Post(request.path, WithRequestId(std::move(form)));
-  if (!plan) return tl::unexpected(plan.error());
+  if (!plan) return std::unexpected(plan.error());
   if (!asks || HasPlanChanged(*shown, *plan)) {
     if (asks) invocation.out() << "The cluster has changed, and the plan with it.\n";
     ShowJobPlan(invocation, *plan);

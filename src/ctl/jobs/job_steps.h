@@ -49,7 +49,7 @@ struct JobRequest {
 /// How many moves or tasks to list: a screenful, unless -v or -o json asks for all.
 [[nodiscard]] std::size_t ListLimit(const CommandFlags& flags, std::size_t all);
 
-[[nodiscard]] tl::unexpected<CommandError> JobUsageError(std::string message);
+[[nodiscard]] std::unexpected<CommandError> JobUsageError(std::string message);
 [[nodiscard]] CommandResult CheckShardIds(const Arguments& words);
 
 }  // namespace almanac::ctl

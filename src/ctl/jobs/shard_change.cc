@@ -109,8 +109,8 @@ Answer PostShardChange(Invocation& invocation, const std::string& server, std::s
   return invocation.Ask(question);
 }
 
-tl::unexpected<CommandError> FailedToRemoveData(Invocation& invocation, const Refusal& refusal,
-                                                const std::string& address) {
+std::unexpected<CommandError> FailedToRemoveData(Invocation& invocation, const Refusal& refusal,
+                                                 const std::string& address) {
   if (!IsOut(invocation, refusal, address)) return Failed(invocation, refusal);
   Refusal removed = refusal;
   removed.message =

@@ -19,8 +19,8 @@ namespace almanac::ctl {
 [[nodiscard]] Answer PostShardChange(Invocation& invocation, const std::string& server,
                                      std::string path, FormFields form);
 /// Failed() for POST /remove-data. If the node was removed nevertheless, the error says so.
-[[nodiscard]] tl::unexpected<CommandError> FailedToRemoveData(Invocation& invocation,
-                                                              const Refusal& refusal,
-                                                              const std::string& address);
+[[nodiscard]] std::unexpected<CommandError> FailedToRemoveData(Invocation& invocation,
+                                                               const Refusal& refusal,
+                                                               const std::string& address);
 
 }  // namespace almanac::ctl

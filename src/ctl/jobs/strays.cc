@@ -29,7 +29,7 @@ constexpr std::size_t kLeftCopiesPerCommand = 200;
 CommandResult ListStrays(JobClient& client) {
   if (auto led = CheckIsLed(client.invocation()); !led) return led;
   JsonReply reply = client.Get("/strays");
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   Invocation& invocation = client.invocation();
   invocation.SetAnswer(boost::json::serialize(*reply));
   std::vector<TableRow> rows = {{"Node", "Shard", "Database", "Size", "Origin", "Cleared by"}};
@@ -103,20 +103,20 @@ void PrintLeftCopies(JobClient& client, const std::string& node) {
 CommandResult AwaitEarlierStrayJobs(JobClient& client, const CommandFlags& flags,
                                     const JobRequest& request) {
   const JsonReply list = client.Get("/jobs");
-  if (!list) return tl::unexpected(list.error());
+  if (!list) return std::unexpected(list.error());
   for (boost::json::object& job : http::JsonObjects(*list, "jobs")) {
     if (job["clears-strays"] != true || job["state"] != "running") continue;
     FormFields form = request.form;
     form.insert(form.end(), {{"dry-run", "true"}, {"limit", "0"}});
     const JsonReply plan = client.Post(request.path, std::move(form));
-    if (!plan) return tl::unexpected(plan.error());
+    if (!plan) return std::unexpected(plan.error());
     if (http::JsonNumber(*plan, "refusal-count") == 0) break;
     const JsonReply ended =
         client.Await({.job = http::JsonNumber(job, "id"),
                       .patience = flags.wait > Duration::zero() ? flags.wait : kStrayJobPatience,
                       .uses_stderr = true,
                       .waits_while_advancing = flags.wait == Duration::zero()});
-    if (!ended) return tl::unexpected(ended.error());
+    if (!ended) return std::unexpected(ended.error());
   }
   return {};
 }

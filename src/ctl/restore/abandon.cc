@@ -18,7 +18,7 @@ namespace {
 CommandResult AbandonFollowUpRestore(Invocation& invocation, const ShownRestore& first) {
   RestoreClient meta(invocation, NewRestoreRunnerId());
   const auto open = meta.List();
-  if (!open) return tl::unexpected(open.error());
+  if (!open) return std::unexpected(open.error());
   const auto follow_up =
       std::ranges::find(*open, FollowUpRestoreSource(first.source), &ShownRestore::source);
   if (follow_up == open->end()) return {};
@@ -32,12 +32,12 @@ std::uint64_t NewRestoreRunnerId() { return SystemRandom().Next() | 1; }
 CommandResult RemoveRestore(Invocation& invocation, const datanode::Client& client,
                             RestoreClient& meta) {
   const auto shown = meta.Show(meta.id());
-  if (!shown) return tl::unexpected(shown.error());
+  if (!shown) return std::unexpected(shown.error());
   const auto live = meta.ReadMetadata();
-  if (!live) return tl::unexpected(live.error());
+  if (!live) return std::unexpected(live.error());
   std::vector<NodeId> unreached;
   for (const auto& [id, node] : backup::ListTargetNodes(client, live->data_nodes->nodes)) {
-    Status removed = node.shards.map([](const auto&) {});
+    Status removed = node.shards.transform([](const auto&) {});
     for (const model::RestoredShard& shard : shown->shards) {
       if (!removed || !node.shards->contains(shard.id)) continue;
       if (CommandResult held = meta.Renew(); !held) return held;
@@ -55,9 +55,9 @@ CommandResult AbandonRestore(Invocation& invocation, const CommandFlags& flags,
                              const datanode::Client& client, std::uint64_t id) {
   RestoreClient meta(invocation, NewRestoreRunnerId());
   const auto shown = meta.Show(id);
-  if (!shown) return tl::unexpected(shown.error());
+  if (!shown) return std::unexpected(shown.error());
   const auto live = meta.ReadMetadata();
-  if (!live) return tl::unexpected(live.error());
+  if (!live) return std::unexpected(live.error());
   if (auto fits = CheckDataTls(invocation, flags, live->data_nodes->nodes); !fits) return fits;
   const std::string name = "restore " + std::to_string(id) + " of " + shown->backup;
   if (!flags.yes && !invocation.Confirm("Abandon " + name + ", and delete what it has loaded?")) {

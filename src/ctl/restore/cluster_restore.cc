@@ -26,7 +26,7 @@ std::string DescribeSubscription(const model::CreateSubscription& subscription) 
 }
 
 bool HasRoleNamed(const std::vector<model::Grantee>& roles, const std::string& name) {
-  return std::ranges::find(roles, name, &model::Grantee::name) != roles.end();
+  return std::ranges::contains(roles, name, &model::Grantee::name);
 }
 
 /// Counts the admins of `live` that are ordinary users in the backup.
@@ -46,7 +46,7 @@ CommandResult CheckClusterRestore(const Invocation& invocation, const backup::Sa
   const backup::Manifest& manifest = saved.manifest;
   if (const std::string limit = backup::Describe(manifest.selection);
       !limit.empty() || !manifest.is_almanacs()) {
-    return tl::unexpected(
+    return std::unexpected(
         CommandError{false,
                      "-cluster needs a backup of a whole cluster, and " + manifest.name +
                          (limit.empty() ? " was not made by influxd-ctl" : " holds only " + limit) +
@@ -57,7 +57,7 @@ CommandResult CheckClusterRestore(const Invocation& invocation, const backup::Sa
       (invocation.auth() == AuthType::kJwt && invocation.flags().user.empty())) {
     return {};
   }
-  return tl::unexpected(CommandError{
+  return std::unexpected(CommandError{
       false,
       "-cluster needs the cluster token, because it replaces the passwords and rights of users; "
       "nothing was restored",
@@ -87,7 +87,7 @@ void ClusterRestore::Review(const RestoreTarget& target, RestoreReview* review) 
 void ClusterRestore::ReviewClusterIsEmpty(const RestoreTarget& target, RestoreReview* review) {
   const auto follow_up = std::ranges::find(target.open, source_, &ShownRestore::source);
   has_databases_ = follow_up != target.open.end() &&
-                   std::ranges::count(target.open, review->source, &ShownRestore::source) == 0 &&
+                   !std::ranges::contains(target.open, review->source, &ShownRestore::source) &&
                    std::ranges::all_of(selection_.databases, [&](const auto& database) {
                      return target.state.databases.Find(database.name) != nullptr;
                    });
@@ -219,7 +219,7 @@ CommandResult ClusterRestore::PrepareUserReplacement(const model::PublicState& l
 
 CommandResult ClusterRestore::DeleteReplacedRoles() {
   const auto present = meta_.ReadRoles();
-  if (!present) return tl::unexpected(present.error());
+  if (!present) return std::unexpected(present.error());
   for (const model::Grantee& role : selection_.finish.roles) {
     if (!HasRoleNamed(*present, role.name)) continue;
     if (CommandResult deleted = meta_.DeleteRole(role.name); !deleted) return deleted;

@@ -55,7 +55,7 @@ bool SelectsForRestore(const CommandFlags& flags) {
          flags.skip_errors || !(flags.new_replicas + flags.new_duration).empty();
 }
 
-tl::expected<backup::RestoreOptions, CommandError> RestoreOptionsOf(const CommandFlags& flags) {
+std::expected<backup::RestoreOptions, CommandError> RestoreOptionsOf(const CommandFlags& flags) {
   backup::RestoreOptions options{flags.database, flags.shards_policy, flags.new_database,
                                  flags.new_policy};
   options.is_cluster = OwnFlags<RestoreFlags>(flags).cluster;
@@ -101,7 +101,7 @@ tl::expected<backup::RestoreOptions, CommandError> RestoreOptionsOf(const Comman
   return options;
 }
 
-tl::expected<MergeOptions, CommandError> MergeOptionsOf(const CommandFlags& flags) {
+std::expected<MergeOptions, CommandError> MergeOptionsOf(const CommandFlags& flags) {
   if (!flags.merge && HasMergeFlags(flags)) {
     return UsageError("-measurement, -start, -end and -rate need -merge");
   }
@@ -111,9 +111,9 @@ tl::expected<MergeOptions, CommandError> MergeOptionsOf(const CommandFlags& flag
     return UsageError("-merge takes none of -newrf, -newduration, -grants, -skip-errors and -list");
   }
   const auto saved = ParsePointSelection(flags);
-  if (!saved) return tl::unexpected(saved.error());
+  if (!saved) return std::unexpected(saved.error());
   const std::vector<std::string>& names = OwnFlags<RestoreFlags>(flags).measurements;
-  return ParseRateFlag(flags).map([&](std::uint64_t rate) {
+  return ParseRateFlag(flags).transform([&](std::uint64_t rate) {
     return MergeOptions{
         {*saved, std::set(names.begin(), names.end()),
          flags.new_database.empty() ? flags.database : flags.new_database, flags.new_policy},
@@ -184,18 +184,18 @@ CommandResult ListSavedBackups(Invocation& invocation, const backup::BackupChoic
 CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
                           const datanode::Client& client, const std::string& path) {
   auto options = RestoreOptionsOf(flags);
-  if (!options) return tl::unexpected(options.error());
+  if (!options) return std::unexpected(options.error());
   auto merge = MergeOptionsOf(flags);
-  if (!merge) return tl::unexpected(merge.error());
+  if (!merge) return std::unexpected(merge.error());
   FileSystem& files = *invocation.environment().files;
   const auto status = files.Stat(path);
   if (status && status->kind == FileKind::kFile && !path.ends_with(backup::kManifestEnding)) {
-    return tl::unexpected(CommandError{
+    return std::unexpected(CommandError{
         true, path + " is neither a backup directory nor a manifest",
         "to restore only the metadata of a .meta file, add -meta-only-overwrite-force"});
   }
   const auto choices = FindBackupsAt(invocation, path);
-  if (!choices) return tl::unexpected(choices.error());
+  if (!choices) return std::unexpected(choices.error());
   if (flags.list) return ListSavedBackups(invocation, *choices);
   const auto archive_choice =
       flags.unite ? backup::ArchiveChoice::kUnited : backup::ArchiveChoice::kNewest;
@@ -221,8 +221,8 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
   const auto selection = backup::SelectForRestore(saved->metadata, coverage, *options,
                                                   invocation.environment().clock.WallNow());
   if (!selection) {
-    return tl::unexpected(CommandError{false, selection.error().message,
-                                       "restore -list shows the databases of each backup"});
+    return std::unexpected(CommandError{false, selection.error().message,
+                                        "restore -list shows the databases of each backup"});
   }
   if (!flags.merge) return RestoreSelected(invocation, flags, client, *saved, *selection);
   if (!choices->is_named && !set_aside) {
@@ -236,7 +236,7 @@ CommandResult RestoreFrom(Invocation& invocation, const CommandFlags& flags,
 CommandFlags WithRestoreTls(Invocation& invocation, const CommandFlags& flags) {
   if (flags.list || flags.data_tls) return flags;
   const auto cluster = invocation.Ask(ProbeQuestion(kCluster, "/show-cluster"))
-                           .map_error(ErrorOf)
+                           .transform_error(ErrorOf)
                            .and_then([](const std::string& body) { return ParseCluster(body); });
   return cluster ? WithDetectedDataTls(invocation, flags, cluster->data) : flags;
 }

@@ -193,7 +193,7 @@ CommandResult RestorePlacementPlanner::Choose(const backup::SavedBackup& saved,
                                               const backup::RestoreSelection& selection,
                                               const RestoreTarget& target, RestoreReview* review) {
   // If this run resumes an open restore, the owners of its shards have already been chosen.
-  if (std::ranges::count(target.open, review->source, &ShownRestore::source) > 0) return {};
+  if (std::ranges::contains(target.open, review->source, &ShownRestore::source)) return {};
   if (CommandResult chosen = ChooseRules(selection, target, review); !chosen) return chosen;
   WarnOfNewSplits(saved, selection, target, review);
   const std::vector<SizedDatabase> databases = MeasureDatabasesKeptTogether(
@@ -201,7 +201,7 @@ CommandResult RestorePlacementPlanner::Choose(const backup::SavedBackup& saved,
       [&](const std::string& name) { return WillBeTogether(target.rules, name); });
   if (databases.empty()) return {};
   const JsonReply reply = JobClient(invocation_).Get("/placement");
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   std::vector<PossibleHome> nodes = ReadPossibleHomes(*reply, target.nodes);
   // If every node has room for the whole restore, the cluster chooses as for any new database.
   const auto has_room = [&](const PossibleHome& node) { return node.free_bytes >= review->bytes; };
@@ -260,7 +260,7 @@ CommandResult RestorePlacementPlanner::PostPlacementRule(const std::string& data
   if (is_dry_run) form.emplace_back("dry-run", "true");
   if (!homes.empty()) form.emplace_back("on", FormatList(homes, ","));
   const JsonReply reply = JobClient(invocation_).Post("/placement", std::move(form));
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   return {};
 }
 

@@ -87,7 +87,7 @@ void ListDataNodeLosses(const model::NodeList& live, const model::NodeList& back
   const auto list_missing = [&](const char* kind, const std::string& verb, const auto& nodes,
                                 const auto& others) {
     for (const model::Node& node : nodes) {
-      if (std::ranges::find(others, node) != others.end()) continue;
+      if (std::ranges::contains(others, node)) continue;
       losses.push_back({kind, verb + " data node " + std::to_string(node.id.value()) + " (tcp " +
                                   node.tcp_address + ", http " + node.http_address + ")"});
     }

@@ -28,9 +28,9 @@ namespace {
 /// How often `restore -merge` checks that the shards still have the owners to which it writes.
 constexpr std::chrono::seconds kOwnerCheckInterval{5};
 
-tl::unexpected<CommandError> FailBeforeAnyWrite(CommandError error) {
+std::unexpected<CommandError> FailBeforeAnyWrite(CommandError error) {
   error.message += "; nothing was written";
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 CommandResult FailIfValuesRejected(const backup::Rejections& rejections) {
@@ -39,7 +39,7 @@ CommandResult FailIfValuesRejected(const backup::Rejections& rejections) {
                      "remove the causes and repeat the command, or restore the database under "
                      "another name: without -merge, and with -newdb"};
   error.exit_status = kExitWithDoubts;
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 class MergeRun {
@@ -87,11 +87,11 @@ class MergeRun {
  private:
   CommandResult FindDatabase(const CommandFlags& flags) {
     auto live = meta_.CheckRights().and_then([this] { return meta_.ReadMetadata(); });
-    if (!live) return tl::unexpected(live.error());
+    if (!live) return std::unexpected(live.error());
     metadata_at_planning_ = std::move(*live);
     if (metadata_at_planning_.databases.Find(selection_.database) == nullptr) {
       const bool is_renamed = selection_.database != selection_.saved.database;
-      return tl::unexpected(CommandError{
+      return std::unexpected(CommandError{
           false, "database " + selection_.database + " does not exist",
           "create it first, or restore all of it: " +
               invocation_.RunHere("restore -db " + ShellWord(selection_.saved.database) +
@@ -141,14 +141,14 @@ class MergeRun {
     backup::MergeSelection unmatched = selection_;
     unmatched.measurements = reader.UnmatchedMeasurements();
     if (!plan_.sources.empty() && unmatched.measurements.empty()) return {};
-    return tl::unexpected(ExplainEmptySelection(unmatched, reader.measurements()));
+    return std::unexpected(ExplainEmptySelection(unmatched, reader.measurements()));
   }
 
-  tl::expected<std::vector<CommandError>, CommandError> FindObstacles() {
+  std::expected<std::vector<CommandError>, CommandError> FindObstacles() {
     auto jobs = JobClient(invocation_).FindHolders(plan_.shards);
-    if (!jobs) return tl::unexpected(jobs.error());
+    if (!jobs) return std::unexpected(jobs.error());
     auto live = meta_.ReadMetadata();
-    if (!live) return tl::unexpected(live.error());
+    if (!live) return std::unexpected(live.error());
     backup::TargetNodes nodes = backup::ListTargetNodes(client_, live->data_nodes->nodes);
     target_ = {std::move(*live), std::move(nodes), std::move(*jobs)};
     return FindMergeObstacles(invocation_, selection_, plan_, target_);
@@ -157,7 +157,7 @@ class MergeRun {
   CommandResult CheckObstacles() {
     return FindObstacles().and_then([](const std::vector<CommandError>& found) -> CommandResult {
       if (found.empty()) return {};
-      return tl::unexpected(found.front());
+      return std::unexpected(found.front());
     });
   }
 
@@ -170,7 +170,7 @@ class MergeRun {
     if (!access) return OperationError(access.error().message);
     const datanode::HandoffProbe probe(clock_, *access->sender, std::move(access->credentials));
     const auto current = ReadCurrentMetadata(invocation_);
-    if (!current) return tl::unexpected(current.error());
+    if (!current) return std::unexpected(current.error());
     datanode::NetworkNodeCalls calls(client_, probe);
     datanode::NodeObserver observer(clock_, calls, [&misplaced] {
       return backup::AddressesOf(misplaced.live().data_nodes->nodes);
@@ -193,7 +193,7 @@ class MergeRun {
       return throttle.Take(bytes, client_.stop());
     };
     if (const Status found = misplaced.Search(client_, witness, file_options_, on_read); !found) {
-      return tl::unexpected(CommandError{
+      return std::unexpected(CommandError{
           false, "cannot exclude that the merge doubles points: " + found.error().message,
           found.error().code == ErrorCode::kExhausted
               ? "merge the backup in parts, with -measurement, or with -start and -end"
@@ -265,7 +265,7 @@ class MergeRun {
       error.message += "; " + std::to_string(writer.written()) + " of " +
                        FormatCount(plan_.values, "value") + " had been written";
       error.next = "repeat the command; until it has finished, replicas can differ";
-      return tl::unexpected(std::move(error));
+      return std::unexpected(std::move(error));
     }
     record.is_finished = true;
     record.values = writer.written();
@@ -329,7 +329,7 @@ class MergeRun {
 
   /// Saves a meta server's CommandError for the final report, and returns a plain Error for the
   /// backup library, whose type cannot carry those details.
-  tl::unexpected<Error> SaveMetaFailure(const CommandError& error) {
+  std::unexpected<Error> SaveMetaFailure(const CommandError& error) {
     meta_failure_ = error;
     return Fail(ErrorCode::kUnavailable, error.message);
   }

@@ -31,12 +31,12 @@ MergeClient::Reply<std::string> MergeClient::Ask(const Question& question) {
 }
 
 CommandResult MergeClient::CheckRights() {
-  return Ask({"GET", "", "/restores", {}}).map([](const std::string&) {});
+  return Ask({"GET", "", "/restores", {}}).transform([](const std::string&) {});
 }
 
 MergeClient::Reply<model::PublicState> MergeClient::ReadMetadata() {
   const auto body = Ask({"GET", "", "/?index=0&consistent=true", {}});
-  if (!body) return tl::unexpected(body.error());
+  if (!body) return std::unexpected(body.error());
   auto state = wire::DecodeData(*body);
   if (!state) return OperationError("the response is not metadata: " + state.error().message);
   return std::move(*state);
@@ -47,7 +47,7 @@ CommandResult MergeClient::CreateGroup(const std::string& database, const std::s
   Question question{"POST", "", "/execute", {}};
   question.body = wire::EncodeCommand(model::CreateShardGroup{database, policy, time});
   const auto body = Ask(question);
-  if (!body) return tl::unexpected(body.error());
+  if (!body) return std::unexpected(body.error());
   const auto response = wire::DecodeResponse(*body);
   if (response && !response->error) return {};
   return OperationError("cannot create a shard group in " + database + "." + policy + ": " +
@@ -66,7 +66,7 @@ CommandResult MergeClient::Record(const MergeRecord& record) {
        {"values", std::to_string(record.values)},
        {"rejected", std::to_string(record.rejected)}},
       204};
-  return Ask(question).map([](const std::string&) {});
+  return Ask(question).transform([](const std::string&) {});
 }
 
 }  // namespace almanac::ctl

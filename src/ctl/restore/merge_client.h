@@ -31,7 +31,7 @@ struct MergeRecord {
 class MergeClient {
  public:
   template <typename T>
-  using Reply = tl::expected<T, CommandError>;
+  using Reply = std::expected<T, CommandError>;
 
   explicit MergeClient(Invocation& invocation);
 

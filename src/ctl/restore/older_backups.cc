@@ -53,7 +53,7 @@ Result<CountsByShard> CountSavedValues(Invocation& invocation, const backup::Sav
       report.Show({PercentOf(done, sources.size()), "Comparing with " + saved.manifest.name});
       backup::MergePlan plan;
       const Status read = backup::AddToMergePlan(reader, source, nullptr, &plan);
-      if (!read) return tl::unexpected(read.error());
+      if (!read) return std::unexpected(read.error());
       (*known)[key] = plan.counts[source.shard];
     }
     counts[source.shard] = known->at(key);

@@ -78,7 +78,7 @@ Result<std::set<ShardId>> FindDroppedShards(const backup::SavedBackup& saved,
   if (dropped.empty()) return dropped;
   const auto read =
       backup::ReadSavedBackup({saved.store, {older.name}}, backup::ArchiveChoice::kNewest);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   const WallTime made = backup::TimeInFileName(saved.manifest.meta.file_name).value_or(WallTime());
   for (const auto& [shard, place] : backup::SavedShardsOf(read->metadata.state)) {
     if (model::CountsAsExpired(model::ExpiryOf(*place.policy, *place.group), made))
@@ -99,7 +99,7 @@ std::string NameBackupBeforeDrop(const backup::SavedBackup& saved,
       backup::VisitManifests(*saved.store, saved.older, [&](const backup::Manifest& older) {
         const auto dropped = FindDroppedShards(saved, older, options);
         if (!dropped) {
-          read = tl::unexpected(dropped.error());
+          read = std::unexpected(dropped.error());
         } else if (!dropped->empty()) {
           warning =
               "the older backup " + older.name + " holds " + NameShardSet(*dropped) +
@@ -138,7 +138,7 @@ std::vector<std::string> NameBetterBackups(const backup::SavedBackup& saved,
   for (const auto& [name, all] : saved.manifest.earlier_points) {
     std::set<ShardId> shards = all;
     std::erase_if(shards, [&](ShardId shard) { return !selected.contains(shard); });
-    if (shards.empty() || std::ranges::count(saved.older, name) == 0) continue;
+    if (shards.empty() || !std::ranges::contains(saved.older, name)) continue;
     warnings.push_back("the points that " + NameShardSet(shards) + " had before a loss are in " +
                        name + AdviseOlderBackup(saved, name, shards));
   }
@@ -166,7 +166,7 @@ CommandResult SelectSetAsideValues(Invocation& invocation, const CommandFlags& f
     advice = "the last backup in which a field has several types is " + older + "; run: " +
              FormatRestore(invocation, flags, "-set-aside " + name, saved->store->PathOf(older));
   }
-  return tl::unexpected(
+  return std::unexpected(
       CommandError{false, found.error().message + "; nothing was restored", advice});
 }
 

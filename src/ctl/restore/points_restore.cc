@@ -40,9 +40,9 @@ constexpr std::size_t kArchiveProblemsMax = 100;
 constexpr std::chrono::seconds kRestoreBarrierPatience{30};
 constexpr std::chrono::milliseconds kRestoreBarrierInterval{20};
 
-tl::unexpected<CommandError> NothingRestored(CommandError error) {
+std::unexpected<CommandError> NothingRestored(CommandError error) {
   error.message += "; nothing was restored";
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 Progress ProgressOfLoad(const std::string& verb, const backup::LoadProgress& done,
@@ -104,18 +104,18 @@ class PointsRestoreRun {
  private:
   CommandResult Review(const CommandFlags& flags) {
     auto live = ReadCurrentMetadata(invocation_);
-    if (!live) return tl::unexpected(live.error());
+    if (!live) return std::unexpected(live.error());
     if (auto fits = CheckDataTls(invocation_, flags, live->state.data_nodes->nodes); !fits) {
       return NothingRestored(fits.error());
     }
     auto open = meta_.List();
-    if (!open) return tl::unexpected(open.error());
+    if (!open) return std::unexpected(open.error());
     target_.open = std::move(*open);
     target_.nodes = backup::ListTargetNodes(client_, live->state.data_nodes->nodes);
     live = ReadCurrentMetadata(invocation_);
-    if (!live) return tl::unexpected(live.error());
+    if (!live) return std::unexpected(live.error());
     const auto extras = ReadBackupExtras(invocation_, *live);
-    if (!extras) return tl::unexpected(extras.error());
+    if (!extras) return std::unexpected(extras.error());
     for (model::Command& extra : wire::DecodeBackupExtras(*extras).value_or(ExtraCommands())) {
       if (auto* access = std::get_if<model::RestoreAccess>(&extra)) target_.roles = access->roles;
       if (auto* homes = std::get_if<model::RestorePlacement>(&extra)) target_.rules = homes->rules;
@@ -181,7 +181,7 @@ class PointsRestoreRun {
                               .Texts("against", against)
                               .Put("missing", skipped.json)
                               .ToString());
-    return against.empty() ? skipped.verdict : tl::unexpected(review_.against.front());
+    return against.empty() ? skipped.verdict : std::unexpected(review_.against.front());
   }
 
   CommandResult AddDatabases() {
@@ -209,9 +209,9 @@ class PointsRestoreRun {
   }
 
   /// Every shard with an archive, with all of its owners.
-  tl::expected<std::vector<backup::ShardToLoad>, CommandError> ReadPlan() {
+  std::expected<std::vector<backup::ShardToLoad>, CommandError> ReadPlan() {
     const auto shown = meta_.Show(meta_.id());
-    if (!shown) return tl::unexpected(shown.error());
+    if (!shown) return std::unexpected(shown.error());
     std::map<ShardId, datanode::ShardPath> paths;
     model::ForEachRestoredShard(selection_.databases,
                                 [&](auto& database, auto& policy, auto& shard) {
@@ -228,7 +228,7 @@ class PointsRestoreRun {
         const auto node = target_.nodes.find(owner);
         if (node == target_.nodes.end()) return OperationError("a data node has joined meanwhile");
         next.owners.push_back(node->second.address);
-        if (std::ranges::find(owners_, owner, &model::Node::id) == owners_.end()) {
+        if (!std::ranges::contains(owners_, owner, &model::Node::id)) {
           owners_.push_back({owner, "", node->second.address, {}});
         }
       }
@@ -252,12 +252,12 @@ class PointsRestoreRun {
 
   CommandResult Load() {
     auto all = ReadPlan();
-    if (!all) return tl::unexpected(all.error());
+    if (!all) return std::unexpected(all.error());
     if (all->empty()) return {};
     ListAgain();  // Until the hold was taken, another process could change the copies.
     // The metadata of the review may list databases that have been dropped since.
     const auto live = meta_.ReadMetadata();
-    if (!live) return tl::unexpected(live.error());
+    if (!live) return std::unexpected(live.error());
     backup::CreateUpcomingShards(client_, *live, target_.nodes);
     std::vector<backup::ShardToLoad> pending;
     for (backup::ShardToLoad shard : *all) {
@@ -321,8 +321,8 @@ class PointsRestoreRun {
     if (!held || loaded) return held;
     is_damaged_ = loaded.error().code == ErrorCode::kCorrupt;
     is_refused_ = loaded.error().code == ErrorCode::kPrecondition;
-    return tl::unexpected(CommandError{false, loaded.error().message,
-                                       std::string(is_damaged_ ? kSkipErrorsAdvice : "")});
+    return std::unexpected(CommandError{false, loaded.error().message,
+                                        std::string(is_damaged_ ? kSkipErrorsAdvice : "")});
   }
 
   void ListAgain() {
@@ -347,13 +347,13 @@ class PointsRestoreRun {
     if (is_damaged_ && RemoveRestore(invocation_, client_, meta_)) return NothingRestored(error);
     if (error.status == 404 || error.status == 423) {
       error.next = "another process has taken over, finished or abandoned this restore";
-      return tl::unexpected(std::move(error));
+      return std::unexpected(std::move(error));
     }
     meta_.Release();
     error.next = "repeat the command to continue, or abandon the restore: " +
                  invocation_.RunHere("restore -abort " + std::to_string(meta_.id()));
     if (is_refused_) error.next.insert(0, std::string(kSkipErrorsAdvice) + "; otherwise ");
-    return tl::unexpected(std::move(error));
+    return std::unexpected(std::move(error));
   }
 
   CommandResult Finish(const model::FinishRestore& finish) {
@@ -367,7 +367,7 @@ class PointsRestoreRun {
         cluster_
             ? "repeat the command to continue"
             : "the restore may have finished; if the databases are missing, repeat the command";
-    return tl::unexpected(error);
+    return std::unexpected(error);
   }
 
   [[nodiscard]] bool IsInMetadata(const model::FinishRestore& finish) {
@@ -399,7 +399,7 @@ class PointsRestoreRun {
       }
       error.next += (error.next.empty() ? "run: " : "; ") + GrantCommand(invocation_, grant);
     }
-    return error.message.empty() ? CommandResult() : tl::unexpected(std::move(error));
+    return error.message.empty() ? CommandResult() : std::unexpected(std::move(error));
   }
 
   void AwaitDataNodes() {

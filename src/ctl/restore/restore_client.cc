@@ -60,12 +60,12 @@ Answer RestoreClient::Execute(const model::Command& command) {
   return Ask(question);
 }
 
-tl::unexpected<CommandError> RestoreClient::Refused(const Refusal& refusal) const {
+std::unexpected<CommandError> RestoreClient::Refused(const Refusal& refusal) const {
   const int status = refusal.status;
   if (status != 400 && status != 404 && status != 409 && status != kHeldStatus) {
     return Failed(invocation_, refusal);
   }
-  return tl::unexpected(ExplainedError(refusal));
+  return std::unexpected(ExplainedError(refusal));
 }
 
 RestoreClient::Reply<std::vector<ShownRestore>> RestoreClient::List() {
@@ -142,14 +142,14 @@ CommandResult RestoreClient::Begin(model::BeginRestore command) {
   command.runner = runner_;
   command.hold = Duration(kRestoreHold).count();
   const auto body = Acquire(std::move(command));
-  if (!body) return tl::unexpected(body.error());
+  if (!body) return std::unexpected(body.error());
   id_ = http::JsonNumber(http::ParseJsonObject(*body), "id");
   return {};
 }
 
 CommandResult RestoreClient::Take(std::uint64_t id) {
   const auto body = Acquire(model::HoldRestore{id, runner_, Duration(kRestoreHold).count()});
-  if (!body) return tl::unexpected(body.error());
+  if (!body) return std::unexpected(body.error());
   id_ = id;
   return {};
 }
@@ -163,18 +163,19 @@ CommandResult RestoreClient::Grant(const backup::SavedGrant& grant) {
   for (const std::string_view name : model::PermissionNames(grant.bits)) {
     list.emplace_back(std::string(name));
   }
-  return Post("/" + grant.kind, boost::json::serialize(request)).map([](const std::string&) {});
+  return Post("/" + grant.kind, boost::json::serialize(request)).transform([](const std::string&) {
+  });
 }
 
 CommandResult RestoreClient::DeleteRole(const std::string& name) {
   boost::json::object request{{"action", "delete"}};
   request["role"].emplace_object()["name"] = name;
-  return Post("/role", boost::json::serialize(request)).map([](const std::string&) {});
+  return Post("/role", boost::json::serialize(request)).transform([](const std::string&) {});
 }
 
 CommandResult RestoreClient::Apply(const model::Command& command) {
   const auto body = Post("/execute", wire::EncodeCommand(command));
-  if (!body) return tl::unexpected(body.error());
+  if (!body) return std::unexpected(body.error());
   const auto response = wire::DecodeResponse(*body);
   if (response && !response->error) return {};
   return OperationError(std::string(model::Name(command)) + " failed: " +

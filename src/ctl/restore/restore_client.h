@@ -36,7 +36,7 @@ struct ShownRestore {
 class RestoreClient {
  public:
   template <typename T>
-  using Reply = tl::expected<T, CommandError>;
+  using Reply = std::expected<T, CommandError>;
 
   RestoreClient(Invocation& invocation, std::uint64_t runner);
   RestoreClient(const RestoreClient&) = delete;
@@ -76,7 +76,7 @@ class RestoreClient {
   [[nodiscard]] Reply<std::string> Post(std::string path, std::string body);
   /// Executes a command that takes the hold.
   [[nodiscard]] Reply<std::string> Acquire(const model::Command& command);
-  [[nodiscard]] tl::unexpected<CommandError> Refused(const Refusal& refusal) const;
+  [[nodiscard]] std::unexpected<CommandError> Refused(const Refusal& refusal) const;
 
   Invocation& invocation_;
   const std::uint64_t runner_;

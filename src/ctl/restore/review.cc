@@ -107,7 +107,7 @@ void ReviewUsers(const model::FinishRestore& finish, const RestoreTarget& target
     }
   }
   for (const model::Grantee& role : finish.roles) {
-    if (std::ranges::find(target.roles, role.name, &model::Grantee::name) != target.roles.end()) {
+    if (std::ranges::contains(target.roles, role.name, &model::Grantee::name)) {
       review.kept_roles.push_back(role.name);
       review.would.push_back("keep the permissions of the existing role " + role.name);
     } else {
@@ -125,7 +125,7 @@ void ReviewNames(const backup::SavedBackup& saved, const backup::RestoreSelectio
       continue;
     }
     for (const model::RestoredDatabase& database : selection.databases) {
-      if (std::ranges::find(open.databases, database.name) == open.databases.end()) continue;
+      if (!std::ranges::contains(open.databases, database.name)) continue;
       review.against.push_back(
           {false,
            "restore " + id + " of " + open.backup + " has reserved database " + database.name,

@@ -53,7 +53,7 @@ void ReviewShardIds(const backup::SavedBackup& saved, const RestoreTarget& targe
                                "; if this cluster replaces it, keep its data nodes off, or their "
                                "queued writes can land in these shards");
   }
-  if (std::ranges::count(target.open, review->source, &ShownRestore::source) > 0) return;
+  if (std::ranges::contains(target.open, review->source, &ShownRestore::source)) return;
   // Both terms grow by 1,000 per second, so a later restore also passes the ids of this one. The
   // second term matters if the backup's cluster was itself rebuilt or imported.
   const std::uint64_t millis = MillisSince1970(now);

@@ -45,7 +45,7 @@ SkippedReport DescribeSkipped(const backup::SavedBackup& saved,
       "run heal for a shard of which one copy was loaded; for the others, restore an "
       "intact backup with -newdb, and copy the points"};
   error.exit_status = kExitWithDoubts;
-  report.verdict = tl::unexpected(std::move(error));
+  report.verdict = std::unexpected(std::move(error));
   return report;
 }
 

@@ -33,7 +33,7 @@ struct ClusterVerdict {
   int exit_status = 0;
 };
 
-tl::expected<ClusterVerdict, CommandError> AskVerdict(Invocation& invocation) {
+std::expected<ClusterVerdict, CommandError> AskVerdict(Invocation& invocation) {
   Question question{"GET", kCluster, "/cluster-status", {}, 200, kStatusPatience};
   question.waits_for_start = false;
   question.max_response_bytes = kStatusBytesMax;
@@ -57,7 +57,7 @@ CommandResult ShowStatus(Invocation& invocation, const CommandFlags& flags,
   if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
   if (auto chosen = ChooseServer(invocation); !chosen) return chosen;
   const auto verdict = AskVerdict(invocation);
-  if (!verdict) return tl::unexpected(verdict.error());
+  if (!verdict) return std::unexpected(verdict.error());
   if (http::JsonObjects(verdict->body, "data_nodes").empty()) {
     if (auto meant = RefuseEmptyCluster(invocation); !meant) return meant;
   }
@@ -69,7 +69,7 @@ CommandResult ShowStatus(Invocation& invocation, const CommandFlags& flags,
   if (verdict->exit_status == 0) return {};
   CommandError reported;
   reported.exit_status = verdict->exit_status;
-  return tl::unexpected(std::move(reported));
+  return std::unexpected(std::move(reported));
 }
 
 }  // namespace

@@ -346,8 +346,7 @@ TEST_F(CtlStatus, WaitsOutTheElectionAfterALeaderHasDied) {
   const http::RawServer follower([&](http::RawConnection& connection) {
     const auto request = connection.Receive();
     if (!request) return;
-    const bool is_known =
-        request->start_line.find("/cluster-status") != std::string::npos && ++asked > 2;
+    const bool is_known = request->start_line.contains("/cluster-status") && ++asked > 2;
     connection.Send("HTTP/1.1 307 Temporary Redirect\r\nLocation: http://" +
                     (is_known ? node_.address() : std::string(kNobody)) +
                     "/cluster-status\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");

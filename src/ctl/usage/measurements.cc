@@ -111,9 +111,9 @@ CommandResult RunUsagePlan(Invocation& invocation, const CommandFlags& flags,
 CommandResult ReportClusterMeasurements(Invocation& invocation, const CommandFlags& given,
                                         const BackupOptions& options) {
   const auto metadata = ReadCurrentMetadata(invocation);
-  if (!metadata) return tl::unexpected(metadata.error());
+  if (!metadata) return std::unexpected(metadata.error());
   if (const Status known = backup::CheckSelection(metadata->state, options.selection); !known) {
-    return tl::unexpected(
+    return std::unexpected(
         CommandError{false, known.error().message, "see " + invocation.RunHere("usage")});
   }
   const std::vector<model::Node>& nodes = metadata->state.data_nodes->nodes;
@@ -146,7 +146,7 @@ CommandResult ReportClusterMeasurements(Invocation& invocation, const CommandFla
   }
   const bool is_all_left_out = !plan.busy.empty() && plan.steps.empty() && plan.unread.empty();
   if (is_all_left_out) {
-    return tl::unexpected(CommandError{
+    return std::unexpected(CommandError{
         false,
         "no shard was read, because each may have recent writes, and reading it flushes its cache",
         "add -flush, or examine a backup"});

@@ -83,9 +83,9 @@ CommandResult ReportOnBackup(Invocation& invocation, const CommandFlags& flags,
   const std::string next = "give a backup's directory or manifest; to name a database, use -db";
   auto choices = FindBackupsAt(invocation, options.directory);
   if (!choices && choices.error().next.empty()) choices.error().next = next;
-  if (!choices) return tl::unexpected(choices.error());
+  if (!choices) return std::unexpected(choices.error());
   const auto saved = backup::ReadSavedBackup(*choices, backup::ArchiveChoice::kNewest);
-  if (!saved) return tl::unexpected(CommandError{false, saved.error().message, next});
+  if (!saved) return std::unexpected(CommandError{false, saved.error().message, next});
   invocation.out() << "Backup " << saved->manifest.name << "\n";
   if (const std::string limit = backup::Describe(saved->manifest.selection); !limit.empty()) {
     invocation.Warn("the backup holds only " + limit);
@@ -99,7 +99,7 @@ CommandResult ReportUsage(Invocation& invocation, const CommandFlags& flags,
   // The flags are parsed like those of `backup`. That parser requires a directory, so it gets an
   // empty one if none was given.
   const auto options = ParseBackupOptions(flags, arguments.empty() ? Arguments{""} : arguments);
-  if (!options) return tl::unexpected(options.error());
+  if (!options) return std::unexpected(options.error());
   if (flags.database.empty() &&
       (options->selection != backup::Selection() || options->bytes_per_second > 0 || flags.force)) {
     return UsageError("-start, -end, -rate and -flush need -db");

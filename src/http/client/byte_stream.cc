@@ -37,7 +37,7 @@ std::string ConnectFailure(CURL* easy, CURLcode code, std::string_view detail) {
   return std::string(detail.empty() ? curl_easy_strerror(code) : detail);
 }
 
-tl::unexpected<Error> Stopped() { return Fail(ErrorCode::kClosed, "this server is stopping"); }
+std::unexpected<Error> Stopped() { return Fail(ErrorCode::kClosed, "this server is stopping"); }
 
 }  // namespace
 
@@ -47,7 +47,7 @@ struct ByteStream::State {
 
   /// Waits until the socket may be read or written, in slices.
   [[nodiscard]] Status Await(short events, Deadline deadline);
-  [[nodiscard]] tl::unexpected<Error> Broken(std::string_view doing, CURLcode code) const {
+  [[nodiscard]] std::unexpected<Error> Broken(std::string_view doing, CURLcode code) const {
     return Fail(ErrorCode::kUnavailable,
                 std::string(doing) + " " + address + ": " + curl_easy_strerror(code));
   }
@@ -150,7 +150,7 @@ Result<std::string> ByteStream::Read(std::size_t bytes, Deadline deadline) {
     const std::size_t have = out.size();
     out.resize(have + std::min(bytes - have, kReadChunkBytes));
     const auto got = ReadSome(std::span(out).subspan(have), deadline);
-    if (!got) return tl::unexpected(got.error());
+    if (!got) return std::unexpected(got.error());
     if (*got == 0) return Fail(ErrorCode::kUnavailable, state_->address + " closed the connection");
     out.resize(have + *got);
   }
@@ -164,7 +164,7 @@ Result<std::size_t> ByteStream::ReadSome(std::span<char> into, Deadline deadline
     if (code == CURLE_OK) return got;
     if (code != CURLE_AGAIN) return state_->Broken("read from", code);
     if (const Status ready = state_->Await(POLLIN, deadline); !ready) {
-      return tl::unexpected(ready.error());
+      return std::unexpected(ready.error());
     }
   }
 }

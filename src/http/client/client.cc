@@ -103,7 +103,7 @@ void Client::State::Start(std::unique_ptr<Transfer> transfer) {
   }
   if (const Status prepared = transfer->Prepare(options, request.deadline - now, sockets);
       !prepared) {
-    transfer->Complete(tl::unexpected(prepared.error()));
+    transfer->Complete(std::unexpected(prepared.error()));
     return;
   }
   CURL* easy = transfer->easy();
@@ -154,7 +154,7 @@ void Client::State::FinishAll(std::vector<std::unique_ptr<Transfer>> unsent) {
 }
 
 Result<std::unique_ptr<Client>> Client::Create(const Clock& clock, ClientOptions options) {
-  if (const Status usable = CheckTls(options.tls); !usable) return tl::unexpected(usable.error());
+  if (const Status usable = CheckTls(options.tls); !usable) return std::unexpected(usable.error());
   MultiHandle multi(InitializeLibrary() ? curl_multi_init() : nullptr);
   if (multi == nullptr) return Fail(ErrorCode::kInternal, "cannot initialize libcurl");
   // It starts without the sockets by which it is woken, too, and would then sleep through requests.
@@ -191,7 +191,7 @@ void Client::Send(ClientRequest request, Done done) {
     refused =
         Fail(ErrorCode::kClosed, DescribeFailure(transfer->request(), "the client was stopped"));
   }
-  transfer->Complete(tl::unexpected(refused.error()));
+  transfer->Complete(std::unexpected(refused.error()));
 }
 
 void Client::Stop() {

@@ -33,7 +33,7 @@ struct IpAddress {
 
 std::optional<IpAddress> ParseIp(std::string_view text) {
   IpAddress address;
-  const bool is_v6 = text.find(':') != std::string_view::npos;
+  const bool is_v6 = text.contains(':');
   address.bits = is_v6 ? 128 : 32;
   if (::inet_pton(is_v6 ? AF_INET6 : AF_INET, std::string(text).c_str(), &address.bytes) != 1) {
     return std::nullopt;
@@ -62,7 +62,7 @@ bool IsInNetwork(const IpAddress& address, std::string_view network) {
 bool IsExempt(std::string_view entry, const HostPort& target) {
   if (entry == "*") return true;
   const auto address = ParseIp(target.host);
-  if (entry.find('/') != std::string_view::npos) return address && IsInNetwork(*address, entry);
+  if (entry.contains('/')) return address && IsInNetwork(*address, entry);
   if (address && address == ParseIp(entry)) return true;
   if (const std::string port = ":" + std::to_string(target.port); entry.ends_with(port)) {
     entry.remove_suffix(port.size());

@@ -44,12 +44,12 @@ Result<std::unique_ptr<Server>> Server::Listen(const ServerOptions& options, con
                                                Handler handler) {
   CHECK(handler != nullptr && options.threads > 0);
   const auto at = almanac::ParseHostPort(options.address);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   auto listener = ListenTcp(*at);
-  if (!listener) return tl::unexpected(listener.error());
+  if (!listener) return std::unexpected(listener.error());
   ::listen(listener->get(), kBacklog);  // Only makes the queue longer.
   const auto local = LocalAddress(listener->get());
-  if (!local) return tl::unexpected(local.error());
+  if (!local) return std::unexpected(local.error());
 
   auto state = std::make_unique<State>();
   state->port = local->port();

@@ -147,10 +147,10 @@ std::string ClippedJobText(const std::string& text) {
   return text.substr(0, size);
 }
 
-tl::expected<ShardJob, Outcome> ActiveJob(const Draft& draft, JobId id) {
+std::expected<ShardJob, Outcome> ActiveJob(const Draft& draft, JobId id) {
   const ShardJob* job = FindJob(JobsOf(draft.internal), id);
-  if (job == nullptr) return tl::unexpected(Rejected(JobLabel(id) + " not found"));
-  if (HasEnded(job->state)) return tl::unexpected(Rejected(JobLabel(id) + " has ended"));
+  if (job == nullptr) return std::unexpected(Rejected(JobLabel(id) + " not found"));
+  if (HasEnded(job->state)) return std::unexpected(Rejected(JobLabel(id) + " has ended"));
   return *job;
 }
 

@@ -17,7 +17,7 @@ namespace almanac::model {
 Outcome ApplyTo(Draft& draft, const SetMaintenance& command, const EntryContext& entry) {
   const auto exists = [&](NodeId id) {
     return FindDataNode(draft.state, id) != nullptr ||
-           std::ranges::count(draft.state.meta_nodes->nodes, id, &Node::id) > 0;
+           std::ranges::contains(draft.state.meta_nodes->nodes, id, &Node::id);
   };
   if (!exists(command.node)) return Rejected(text::kNodeNotFound);
   std::vector<MaintenanceMark> marks = MaintenanceOf(draft.internal).marks;
@@ -27,7 +27,7 @@ Outcome ApplyTo(Draft& draft, const SetMaintenance& command, const EntryContext&
   });
   if (command.until != 0) {
     for (const MaintenanceMark& mark : marks) {
-      if (std::ranges::count(command.others, mark.node) > 0) continue;
+      if (std::ranges::contains(command.others, mark.node)) continue;
       return Rejected("node " + std::to_string(mark.node.value()) +
                       " has just entered maintenance");
     }

@@ -87,7 +87,7 @@ Outcome ApplyTo(Draft& draft, const SetNodeLabels& command, const EntryContext&)
   Placement placement = PlacementOf(draft.internal);
   std::vector<NodeLabel>& labels = EditableMarks(placement, command.node).labels;
   std::erase_if(labels, [&](const NodeLabel& label) {
-    return std::ranges::find(command.remove, label.key) != command.remove.end();
+    return std::ranges::contains(command.remove, label.key);
   });
   if (Outcome added = AddLabels(labels, command.set); !added.ok()) return added;
   StorePlacement(draft, std::move(placement));

@@ -65,11 +65,11 @@ Outcome TakeRestoreHold(const Draft& draft, OpenRestore& restore, std::uint64_t 
 }
 
 /// The restore, if `runner` holds it. An expired hold counts until another runner takes it.
-tl::expected<OpenRestore, Outcome> RestoreOfRunner(const Draft& draft, std::uint64_t id,
-                                                   std::uint64_t runner) {
+std::expected<OpenRestore, Outcome> RestoreOfRunner(const Draft& draft, std::uint64_t id,
+                                                    std::uint64_t runner) {
   const OpenRestore* restore = RestoresOf(draft.internal).Find(id);
-  if (restore == nullptr) return tl::unexpected(RestoreNotOpen(id));
-  if (restore->runner != runner) return tl::unexpected(RestoreHeldByAnother(id));
+  if (restore == nullptr) return std::unexpected(RestoreNotOpen(id));
+  if (restore->runner != runner) return std::unexpected(RestoreHeldByAnother(id));
   return *restore;
 }
 

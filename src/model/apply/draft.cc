@@ -13,14 +13,14 @@ constexpr std::size_t kShardsPassedPerChange = 16;
 
 }  // namespace
 
-tl::expected<PolicyPlace, Outcome> Draft::FindPolicy(std::string_view database,
-                                                     std::string_view policy) const {
+std::expected<PolicyPlace, Outcome> Draft::FindPolicy(std::string_view database,
+                                                      std::string_view policy) const {
   const std::optional<Ordinal> database_place = state.databases.OrdinalOf(database);
-  if (!database_place) return tl::unexpected(DatabaseNotFound(database));
+  if (!database_place) return std::unexpected(DatabaseNotFound(database));
   const auto& policies = state.databases.Get(*database_place)->retention_policies;
   // By exact name, which may be empty: an update can rename a policy to that.
   const std::optional<Ordinal> policy_place = policies.OrdinalOf(policy);
-  if (!policy_place) return tl::unexpected(RetentionPolicyNotFound(policy));
+  if (!policy_place) return std::unexpected(RetentionPolicyNotFound(policy));
   return PolicyPlace{*database_place, *policy_place, policies.Get(*policy_place)};
 }
 

@@ -7,13 +7,12 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
-
-#include <tl/expected.hpp>
 
 #include "model/cluster.h"
 #include "model/entry_context.h"
@@ -46,8 +45,8 @@ struct Draft {
   bool advances_index = false;
 
   /// By exact name, so that "" finds none; rejects with the protocol's two texts.
-  [[nodiscard]] tl::expected<PolicyPlace, Outcome> FindPolicy(std::string_view database,
-                                                              std::string_view policy) const;
+  [[nodiscard]] std::expected<PolicyPlace, Outcome> FindPolicy(std::string_view database,
+                                                               std::string_view policy) const;
   /// Puts `next` where `place` is. Invalidates `place.value`.
   void ReplacePolicy(const PolicyPlace& place, RetentionPolicy next);
   /// Puts `next` where the policy's group number `index` is; with all its shards, or fewer.

@@ -130,7 +130,7 @@ void NoteLossIfAllDisplaced(Draft& draft, const ShardJob& job, ShardId shard,
 bool WasFoundIncomplete(const Draft& draft, ShardId shard, NodeId node) {
   const ShardVerdict* verdict = ObservationsOf(draft.internal).verdicts.Find(shard);
   return verdict != nullptr &&
-         std::ranges::count(verdict->incomplete, node, &IncompleteCopy::node) > 0;
+         std::ranges::contains(verdict->incomplete, node, &IncompleteCopy::node);
 }
 
 }  // namespace

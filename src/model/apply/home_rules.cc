@@ -71,8 +71,8 @@ std::vector<NodeId> HomeChooser::OwnersOf(const std::string& database, std::size
     StoreRules(draft_, std::move(rules));
   }
   for (const NodeId home : homes) {
-    if (kept.size() < replicas && std::ranges::count(kept, home) == 0 &&
-        std::ranges::find(nodes, home, &Node::id) != nodes.end()) {
+    if (kept.size() < replicas && !std::ranges::contains(kept, home) &&
+        std::ranges::contains(nodes, home, &Node::id)) {
       kept.push_back(home);
     }
   }
@@ -95,7 +95,7 @@ void HomeChooser::Extend(const std::string& database, std::size_t count,
   };
   while (chosen.size() < count) {
     const NodeId best = std::ranges::min_element(nodes, {}, cost)->id;
-    if (std::ranges::count(chosen, best) > 0) return;  // SetData can list a node twice.
+    if (std::ranges::contains(chosen, best)) return;  // SetData can list a node twice.
     chosen.push_back(best);
   }
 }

@@ -21,7 +21,7 @@ namespace almanac::model {
 /// Shortens `text` to the length that a job may store, without splitting a UTF-8 character.
 [[nodiscard]] std::string ClippedJobText(const std::string& text);
 /// Returns a copy of the job, or a rejection if the job is unknown or has ended.
-[[nodiscard]] tl::expected<ShardJob, Outcome> ActiveJob(const Draft& draft, JobId id);
+[[nodiscard]] std::expected<ShardJob, Outcome> ActiveJob(const Draft& draft, JobId id);
 /// Stores a new or changed job, and ends it if no task is left.
 void StoreJob(Draft& draft, ShardJob job, const EntryContext& entry);
 

@@ -31,7 +31,7 @@ const Shard* NeighborShard(const RetentionPolicy& policy, UnixNanos time) {
 
 void ReplaceNode(std::vector<NodeId>& nodes, NodeId leaving, NodeId joining) {
   std::erase(nodes, leaving);
-  if (joining != NodeId() && std::ranges::count(nodes, joining) == 0) nodes.push_back(joining);
+  if (joining != NodeId() && !std::ranges::contains(nodes, joining)) nodes.push_back(joining);
 }
 
 /// A new shard has no points to copy, so its task begins at the next point at which `pattern` waits
@@ -59,7 +59,7 @@ ShardTask LateTaskLike(const ShardTask& pattern) {
 }
 
 bool IsEligible(const NewGroupPlace& place, NodeId node) {
-  return std::ranges::count(place.eligible, node, &Node::id) > 0;
+  return std::ranges::contains(place.eligible, node, &Node::id);
 }
 
 /// Gives the new group the owners and tasks of NeighborShard(). Returns nothing if those tasks do
@@ -80,7 +80,7 @@ std::optional<MovingGroup> FollowNeighbor(const Draft& draft, const ShardJob& jo
     ReplaceNode(planned, leaving, task.destination);
     if (leaving == NodeId() && HasJoined(task)) return false;
     const bool exists = FindDataNode(draft.state, leaving) != nullptr;
-    if (leaving != NodeId() && (!exists || std::ranges::count(place.avoided, leaving) > 0)) {
+    if (leaving != NodeId() && (!exists || std::ranges::contains(place.avoided, leaving))) {
       ReplaceNode(group.owners, leaving, task.destination);
     } else {
       group.tasks.push_back(LateTaskLike(task));
@@ -90,10 +90,10 @@ std::optional<MovingGroup> FollowNeighbor(const Draft& draft, const ShardJob& jo
   std::vector<NodeId> homes = move.homes;
   homes.resize(place.replicas);
   const auto is_usable = [&](NodeId home) {
-    return std::ranges::count(group.owners, home) == 0 || IsEligible(place, home);
+    return !std::ranges::contains(group.owners, home) || IsEligible(place, home);
   };
   const auto has_source = [&](const ShardTask& task) {
-    return std::ranges::count(group.owners, task.source) > 0;
+    return std::ranges::contains(group.owners, task.source);
   };
   if (!std::ranges::is_permutation(planned, homes) || !std::ranges::all_of(homes, is_usable) ||
       !std::ranges::all_of(group.tasks, has_source) ||

@@ -167,7 +167,7 @@ Outcome ReplaceRestoredOwners(Draft& draft, const std::vector<NodeId>& absent,
       completed.clear();
     }
     std::erase_if(shard.owners, [&](NodeId owner) {
-      if (std::ranges::find(nodes, owner, &Node::id) != nodes.end()) return false;
+      if (std::ranges::contains(nodes, owner, &Node::id)) return false;
       RecordCopy(draft, shard.id, owner, CopyOrigin::kUnfinished, entry);
       return true;
     });

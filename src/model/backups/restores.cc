@@ -73,7 +73,7 @@ const OpenRestore* Restores::Find(std::uint64_t id) const {
 const OpenRestore* Restores::FindByDatabase(std::string_view name) const {
   for (const OpenRestore& restore : open) {
     const std::vector<RestoredDatabase>& databases = restore.plan->databases;
-    if (std::ranges::find(databases, name, &RestoredDatabase::name) != databases.end()) {
+    if (std::ranges::contains(databases, name, &RestoredDatabase::name)) {
       return &restore;
     }
   }

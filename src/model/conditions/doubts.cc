@@ -81,7 +81,7 @@ std::optional<CopyChange> ChangeBetween(const CopyState& from, const CopyState& 
   CopyChange change{from.shard, from.node, from.reset_in};
   if (from.held_at != to.held_at) change.held_at = to.held_at;
   for (const Doubt& doubt : to.doubts) {
-    if (std::ranges::count(from.doubts, doubt) == 0) change.opened.push_back(doubt);
+    if (!std::ranges::contains(from.doubts, doubt)) change.opened.push_back(doubt);
   }
   for (const Doubt& doubt : from.doubts) {
     if (FindDoubt(to, doubt.cause) == nullptr) change.closed.push_back(doubt);

@@ -17,7 +17,7 @@ LogIndex DisksAsOf(const Cluster& cluster) {
 std::vector<NodeId> InvolvedNodes(const Cluster& cluster, const ShardTask& task) {
   std::vector<NodeId> nodes;
   const auto add = [&nodes](NodeId node) {
-    if (node != NodeId() && std::ranges::count(nodes, node) == 0) nodes.push_back(node);
+    if (node != NodeId() && !std::ranges::contains(nodes, node)) nodes.push_back(node);
   };
   add(task.source);
   add(task.destination);
@@ -29,8 +29,7 @@ std::vector<NodeId> InvolvedNodes(const Cluster& cluster, const ShardTask& task)
 
 NodeId FindChangedDisk(const Cluster& cluster, const ShardTask& task, LogIndex as_of) {
   for (const NodeDisk& disk : DisksOf(cluster).nodes) {
-    if (disk.changed_in > as_of &&
-        std::ranges::count(InvolvedNodes(cluster, task), disk.node) > 0) {
+    if (disk.changed_in > as_of && std::ranges::contains(InvolvedNodes(cluster, task), disk.node)) {
       return disk.node;
     }
   }
@@ -42,7 +41,7 @@ OwnerDisks DisksOfOwners(const Disks& disks, ShardId shard, const ShardOwners& o
   OwnerDisks sorted;
   for (const ShardOwner& owner : owners) {
     const NodeId node = owner.node_id;
-    if (std::ranges::count(absent, node) > 0) continue;
+    if (std::ranges::contains(absent, node)) continue;
     if (!disks.IsDisplaced(shard, node)) {
       sorted.sound.push_back(node);
     } else {

@@ -135,7 +135,7 @@ void Describe(EventScope& scope, const GrantQueries& command) {
 
 void Describe(EventScope& scope, const SetMaintenance& command) {
   const std::vector<MaintenanceMark>& before = MaintenanceOf(scope.before).marks;
-  if (command.until == 0 && std::ranges::count(before, command.node, &MaintenanceMark::node) == 0) {
+  if (command.until == 0 && !std::ranges::contains(before, command.node, &MaintenanceMark::node)) {
     return;
   }
   const Node* node = FindDataNode(scope.after.state, command.node);

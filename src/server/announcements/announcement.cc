@@ -33,7 +33,7 @@ Status ReadTime(const json::object& object, std::string_view key, std::optional<
   if (const Status read = ReadText(object, key, &text); !read) return read;
   if (text.empty() && http::FindJsonKey(object, key) == nullptr) return {};
   const auto time = ParseGoTime(text);
-  if (!time) return tl::unexpected(time.error());
+  if (!time) return std::unexpected(time.error());
   *out = *time;
   return {};
 }
@@ -57,11 +57,13 @@ Result<Announcement> ReadAnnouncement(const json::value& value) {
        {std::pair{"tcpAddr", &out.tcp_address}, std::pair{"httpAddr", &out.http_address},
         std::pair{"httpScheme", &out.http_scheme}, std::pair{"nodeType", &out.node_type},
         std::pair{"status", &out.status}, std::pair{"version", &out.version}}) {
-    if (const Status read = ReadText(object, key, text); !read) return tl::unexpected(read.error());
+    if (const Status read = ReadText(object, key, text); !read)
+      return std::unexpected(read.error());
   }
   for (const auto& [key, time] :
        {std::pair{"time", &out.time}, std::pair{"certificateExpiry", &out.certificate_expiry}}) {
-    if (const Status read = ReadTime(object, key, time); !read) return tl::unexpected(read.error());
+    if (const Status read = ReadTime(object, key, time); !read)
+      return std::unexpected(read.error());
   }
   out.log_writes = ReadWriteTimes(object);
   out.is_tie_breaker = http::JsonFlag(object, "tie-breaker");
@@ -109,9 +111,9 @@ json::object AnnouncementJson(const Announcement& announcement) {
 
 Result<AnnounceRequest> ParseAnnounceRequest(std::string_view body) {
   const auto value = http::ReadFirstJson(body, kNotJson);
-  if (!value) return tl::unexpected(value.error());
+  if (!value) return std::unexpected(value.error());
   auto own = ReadAnnouncement(*value);
-  if (!own) return tl::unexpected(own.error());
+  if (!own) return std::unexpected(own.error());
   AnnounceRequest request{std::move(*own), {}};
   if (!value->is_object()) return request;
   const json::value* context = http::FindJsonKey(value->get_object(), "context");

@@ -99,7 +99,7 @@ void Relay::Send(const http::Request& request, const std::string& leader, const 
   sender_.Send(std::move(relayed), [running = running_, leader, group, is_change,
                                     done = std::move(done)](Result<http::ClientResponse> answer) {
     running->fetch_sub(1);
-    if (!answer) return done(tl::unexpected(RelayErrorOf(answer.error(), is_change)));
+    if (!answer) return done(std::unexpected(RelayErrorOf(answer.error(), is_change)));
     if (IsFromFormerLeader(*answer, group)) {
       return done(Fail(ErrorCode::kUnavailable, "no leader: " + leader + " no longer leads"));
     }

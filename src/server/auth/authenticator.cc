@@ -24,7 +24,7 @@ constexpr std::string_view kUntimely =
     "an internal token has expired according to this machine's clock; synchronize the clocks of "
     "all servers";
 
-tl::unexpected<Error> Refuse(std::string text) {
+std::unexpected<Error> Refuse(std::string text) {
   return Fail(ErrorCode::kUnauthenticated, std::move(text));
 }
 
@@ -49,7 +49,7 @@ void Authenticator::Admit(const http::Request& request, Right right, AdmitDone d
     if (principal) {
       principal->is_on_this_machine = is_local;
       if (Status may = CheckRight(*principal, right); !may) {
-        principal = tl::unexpected(std::move(may.error()));
+        principal = std::unexpected(std::move(may.error()));
       }
     }
     if (!principal) {
@@ -66,7 +66,7 @@ void Authenticator::Admit(const http::Request& request, Right right, AdmitDone d
       checked = CheckChangeByGet(request.headers);
     }
     if (!checked) {
-      done(decide(tl::unexpected(checked.error())));
+      done(decide(std::unexpected(checked.error())));
       return;
     }
   }
@@ -144,7 +144,7 @@ bool Authenticator::IsInternalToken(std::string_view text) const {
 Result<Principal> Authenticator::CheckToken(std::string_view text,
                                             const model::Cluster& cluster) const {
   const auto token = credentials::UnverifiedToken::Parse(text);
-  if (!token) return tl::unexpected(token.error());
+  if (!token) return std::unexpected(token.error());
   if (!token->username()) return Refuse("username in token must be a string");
   const bool is_internal = token->username()->empty();
   if (!is_internal && settings_.shared_secret.empty()) return Refuse("bearer auth disabled");
@@ -154,7 +154,7 @@ Result<Principal> Authenticator::CheckToken(std::string_view text,
     // Users' tokens run out every day.
     if (is_internal && token->IsUntimely(secret, now))
       return Fail(ErrorCode::kTimeout, std::string(kUntimely));
-    return tl::unexpected(verified.error());
+    return std::unexpected(verified.error());
   }
   if (is_internal) return Principal{PrincipalKind::kInternal, "", false};
   const model::User* user = model::FindUser(cluster, *token->username());
@@ -175,7 +175,7 @@ void Authenticator::CheckUserPassword(const std::string& name, const std::string
       name, password, exists ? std::string_view(user->hash) : kNobodysHash,
       [exists, principal = std::move(principal), done = std::move(done)](Result<bool> is_right) {
         if (!is_right) {
-          done(tl::unexpected(is_right.error()));
+          done(std::unexpected(is_right.error()));
         } else if (!exists || !*is_right) {
           done(Refuse("authorization failed"));
         } else {

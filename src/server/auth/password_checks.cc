@@ -14,11 +14,11 @@
 namespace almanac::server {
 namespace {
 
-tl::unexpected<Error> TooMany() {
+std::unexpected<Error> TooMany() {
   return Fail(ErrorCode::kExhausted, "too many password checks are queued; retry later");
 }
 
-tl::unexpected<Error> Closed() { return Fail(ErrorCode::kClosed, "server closed"); }
+std::unexpected<Error> Closed() { return Fail(ErrorCode::kClosed, "server closed"); }
 
 /// SHA-256 over parts whose lengths are part of the input.
 class Sha256 {

@@ -64,8 +64,8 @@ std::optional<model::ReorderMetaNodes> OrderCheck::Next(const model::Cluster& cl
   };
   const Handicap mildest = handicap(*std::ranges::min_element(nodes, {}, handicap));
   if (mildest == Handicap::kUnreachable) return std::nullopt;
-  const bool is_tie_breaker_early = std::ranges::count(std::ranges::find_if(nodes, is_tie_breaker),
-                                                       nodes.end(), Handicap::kNone, handicap) > 0;
+  const bool is_tie_breaker_early = std::ranges::contains(
+      std::ranges::find_if(nodes, is_tie_breaker), nodes.end(), Handicap::kNone, handicap);
   if (handicap(nodes.front()) == mildest && !is_tie_breaker_early) {
     first_ = {nodes.front().id, now, raft.commit};
   }

@@ -34,7 +34,7 @@ bool HasMissedSoleSender(const supervisor::CensusReport& census, const model::Ab
   }
   return std::ranges::any_of(census.shards->faults, [&](const supervisor::ShardFault& fault) {
     const supervisor::ShardStanding& shard = fault.standing;
-    return shard.replicas.empty() && std::ranges::count(shard.behind, record.node) > 0 &&
+    return shard.replicas.empty() && std::ranges::contains(shard.behind, record.node) &&
            std::ranges::any_of(shard.down, [&](NodeId id) { return outlasting.contains(id); });
   });
 }
@@ -62,7 +62,7 @@ std::string AdviceOnSilentSenders(const supervisor::fitness::Judge& judge,
                                   const model::Absence& record) {
   const auto may_be_lost = [&](const supervisor::DataNodeReport& sender) {
     const supervisor::fitness::Conditions is = judge.OfNode(sender.node.id);
-    return std::ranges::count(node.silent_senders, sender.node.tcp_address) > 0 && is.Has(kDown) &&
+    return std::ranges::contains(node.silent_senders, sender.node.tcp_address) && is.Has(kDown) &&
            IsFit(is, supervisor::fitness::Purpose::kGiveUp);
   };
   std::string advice = "bring that sender back";

@@ -117,7 +117,7 @@ Cause* FindExplanation(const HealthReason& reason, std::vector<Cause>& causes) {
   Cause* best = nullptr;
   for (const NodeId node : reason.nodes) {
     const auto found = std::ranges::find_if(causes, [&](const Cause& cause) {
-      return Explains(cause.fault, reason) && std::ranges::count(cause.fault.nodes, node) > 0;
+      return Explains(cause.fault, reason) && std::ranges::contains(cause.fault.nodes, node);
     });
     if (found == causes.end()) return nullptr;
     if (best == nullptr || &*found < best) best = &*found;

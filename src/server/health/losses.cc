@@ -25,7 +25,7 @@ DangerousCommand DataNodeRemoval(const supervisor::CensusReport& census,
   std::size_t owed = 0;  // Another owner runs, and may lack the newest points.
   for (const supervisor::ShardFault& fault : tally.faults) {
     const supervisor::ShardStanding& shard = fault.standing;
-    if (!shard.replicas.empty() || std::ranges::count(shard.down, node.node.id) == 0) continue;
+    if (!shard.replicas.empty() || !std::ranges::contains(shard.down, node.node.id)) continue;
     ++(shard.behind.empty() ? stranded : owed);
   }
   // The list of faults is bounded, and holds the ownerless and unavailable shards first.

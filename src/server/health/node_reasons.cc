@@ -93,7 +93,7 @@ bool CanHealReplace(const supervisor::CensusReport& census,
         return (fault.standing.health == supervisor::ShardHealth::kUnavailable ||
                 (fault.standing.replicas.empty() &&
                  std::ssize(fault.standing.behind) == running)) &&
-               std::ranges::count(fault.standing.down, node.node.id) > 0 &&
+               std::ranges::contains(fault.standing.down, node.node.id) &&
                supervisor::HasHadPoints(*census.cluster, fault.shard);
       });
   return std::cmp_less(stranded, node.shard_count);
@@ -410,7 +410,7 @@ std::vector<HealthReason> DataNodeReasons(const ClusterFacts& facts) {
 }
 
 std::string AdviceOnOpenUploads(const model::Cluster& cluster, const std::vector<NodeId>& hung) {
-  const auto is_hung = [&](NodeId node) { return std::ranges::count(hung, node) > 0; };
+  const auto is_hung = [&](NodeId node) { return std::ranges::contains(hung, node); };
   std::string advice;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {

@@ -118,7 +118,7 @@ std::vector<Cause> ExplainOutage(std::vector<Cause> causes, const supervisor::Ce
   HealthReason& fault = outage->fault;
   DownNodes down;
   for (const supervisor::DataNodeReport& node : census.nodes) {
-    if (std::ranges::count(fault.nodes, node.node.id) == 0) continue;
+    if (!std::ranges::contains(fault.nodes, node.node.id)) continue;
     down.push_back(&node);
     if (down.size() > kOutageNamesMax) continue;
     outage->errors.push_back("data node " + node.node.tcp_address + ": " + node.problem);

@@ -240,7 +240,7 @@ std::vector<DangerousCommand> MergesOfLeftCopies(const supervisor::CensusReport&
       }
     }
     if (count == 0 || node.state == supervisor::DataNodeState::kDown ||
-        std::ranges::count(advised, command) > 0) {
+        std::ranges::contains(advised, command)) {
       continue;
     }
     merges.push_back(
@@ -310,7 +310,7 @@ std::vector<HealthReason> ShardReasons(const supervisor::CensusReport& report) {
   add(is_explained ? 0 : tally.under_replicated, "shards-under-replicated",
       "fewer replicas than the replication factor" + down,
       first_step != nullptr ? first_step
-      : down.empty()        ? "restore the replicas"
+      : down.empty() ? "restore the replicas"
                      : "start the data nodes that are down; if they are lost, restore the replicas",
       first_step == nullptr ? "influxd-ctl heal" : nullptr);
   if (first_step == nullptr && !is_explained && tally.under_replicated > 0) {

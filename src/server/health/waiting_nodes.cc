@@ -31,7 +31,7 @@ bool IsOrWasJustInMaintenance(const ClusterFacts& facts, const ServerStatus& ser
                         .Select({.since = facts.now.unix_nanos - kRedialTime.count(),
                                  .action = "maintenance.end"});
   return IsServerInMaintenance(facts, server) ||
-         std::ranges::count(ends, server.http_address, &model::Event::object) > 0;
+         std::ranges::contains(ends, server.http_address, &model::Event::object);
 }
 
 /// Whether the server's host may have gone off so recently that no announcement is late yet.

@@ -106,7 +106,7 @@ void Leases::Acquire(std::string name, NodeId owner, Done done) {
   if (name != model::kContinuousQuerier) {
     return AcquirePlainly(std::move(name), owner, std::move(done));
   }
-  if (const Status open = store_.CheckFloor(); !open) return done(tl::unexpected(open.error()));
+  if (const Status open = store_.CheckFloor(); !open) return done(std::unexpected(open.error()));
   AcquireQuerier(owner, std::move(done));
 }
 
@@ -219,7 +219,7 @@ void Leases::Order(const model::Command& command, std::string name, NodeId owner
   store_.ExecuteOwn(command, [this, name = std::move(name), owner,
                               done = std::move(done)](Result<store::Executed> executed) {
     if (!executed) {
-      done(tl::unexpected(executed.error()));
+      done(std::unexpected(executed.error()));
       return;
     }
     done(FromOutcome(*store_.view(), executed->outcome, name, owner));

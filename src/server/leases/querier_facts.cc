@@ -40,7 +40,7 @@ std::optional<WallTime> CompleteSince(const supervisor::fitness::Judge& judge, N
   const model::Absence record = noted.AbsenceOf(id);
   if (judge.OfNode(id).HasAny({kDown, kStarting, kRefilling}) || record.is_away() ||
       record.debts.empty() || !judge.IsOwedOnlyBySilentSenders(id) ||
-      std::ranges::count(judge.census().absences, id, &model::Absence::node) > 0) {
+      std::ranges::contains(judge.census().absences, id, &model::Absence::node)) {
     return std::nullopt;
   }
   WallTime since{record.returned_at};
@@ -105,7 +105,7 @@ bool IsAboutToBeRead(const supervisor::fitness::Judge& judge,
   if (shard.group->start_time > judge.now().unix_nanos + kRecentSpan.count()) return false;
   return std::ranges::any_of(queries, [&](const model::QueryReach& query) {
     return shard.group->end_time > ClampedSum(query.FirstResultAfter(last_run), -query.look_back) &&
-           std::ranges::count(SourcePolicies(judge.cluster(), query), shard.policy) > 0;
+           std::ranges::contains(SourcePolicies(judge.cluster(), query), shard.policy);
   });
 }
 

@@ -29,7 +29,7 @@ class MaintenanceStep {
     const Status done = store::AwaitBarrier(env_.store, clock_).and_then([this] {
       return request_.action == MaintenanceAction::kEnd ? End() : StartOrConfirm();
     });
-    if (!done) return tl::unexpected(done.error());
+    if (!done) return std::unexpected(done.error());
     ReadMetadata();
     if (census_) WarnOfLastingFaults();
     for (const auto& mark : model::MaintenanceOf(*cluster_).marks) {
@@ -134,7 +134,7 @@ class MaintenanceStep {
     // Raft can catch up before the announcement arrives. Without the mark, the status would warn.
     is_on_its_way_ =
         request_.keeps_mark && IsMarked(request_.node) &&
-        std::ranges::count(GatherHealth(env_.health).silent_nodes, request_.address) > 0;
+        std::ranges::contains(GatherHealth(env_.health).silent_nodes, request_.address);
     if (is_on_its_way_) AddNotReady("the leader has not received its announcement yet");
   }
 
@@ -191,7 +191,7 @@ class MaintenanceStep {
         env_.census.RefreshActivity(began_, urgency).and_then([this](const auto& /*earlier*/) {
           return env_.census.Refresh();
         });
-    if (!report) return tl::unexpected(report.error());
+    if (!report) return std::unexpected(report.error());
     census_ = std::move(*report);
     ReadMetadata();
     if (census_->Find(request_.node) != nullptr) return {};
@@ -277,7 +277,7 @@ class MaintenanceStep {
       if (mark.node != request_.node && IsMarked(mark.node)) command.others.push_back(mark.node);
     }
     return store::ExecuteAndWait(env_.store, clock_, command, request_.origin)
-        .map([](const store::Executed& /*executed*/) {});
+        .transform([](const store::Executed& /*executed*/) {});
   }
 
   /// The state machine rejects the mark if a node was marked after the check had read the marks.

@@ -118,12 +118,12 @@ Result<MemberAddress> TransferLeadership(const TransferEnvironment& environment,
   MemberAddress wanted;
   if (!http_address.empty()) {
     auto found = FindTarget(member.roster().Voters(), http_address);
-    if (!found) return tl::unexpected(found.error());
+    if (!found) return std::unexpected(found.error());
     if (found->id == member.identity().raft_id) return member.LeaderAddress();
     wanted = std::move(*found);
   }
   const auto target = Choose(environment, wanted);
-  if (!target) return tl::unexpected(target.error());
+  if (!target) return std::unexpected(target.error());
   const auto consensus = store.consensus();
   if (consensus == nullptr) return Fail(ErrorCode::kNotLeader, "this member is not the leader");
   const std::string name = NameOf(*store.view()->cluster, *target);
@@ -131,7 +131,7 @@ Result<MemberAddress> TransferLeadership(const TransferEnvironment& environment,
       [&](consensus::StatusDone done) { consensus->TransferLeadership(*target, std::move(done)); },
       clock.Now() + kTransferTimeout, "transfer leadership");
   if (!handed) {
-    if (handed.error().code != ErrorCode::kTimeout) return tl::unexpected(handed.error());
+    if (handed.error().code != ErrorCode::kTimeout) return std::unexpected(handed.error());
     return Fail(ErrorCode::kUnavailable, name + " did not take over leadership in time; " +
                                              member.options().http_address +
                                              " is still the leader");

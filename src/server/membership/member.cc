@@ -52,7 +52,7 @@ Status Member::LoadLocked() {
     if (has_loaded_) return {};
   }
   auto stored = file_.Load();
-  if (!stored) return tl::unexpected(stored.error());
+  if (!stored) return std::unexpected(stored.error());
   const std::lock_guard lock(mutex_);
   identity_ = stored->value_or(NodeIdentity{});
   has_loaded_ = true;
@@ -223,7 +223,7 @@ Status Member::StartReplicaLocked(const NodeIdentity& identity,
   roster_.Begin(peers);
   auto replica =
       replicas_.Start(ReplicaIdentity{identity.group, identity.raft_id}, store_, std::move(peers));
-  if (!replica) return tl::unexpected(replica.error());
+  if (!replica) return std::unexpected(replica.error());
   replica_ = std::move(*replica);
   {
     // What is on disk may have taken its time.
@@ -252,14 +252,14 @@ Status Member::SaveLocked(NodeIdentity identity) {
 
 Status Member::WipeLocked() {
   const auto stored = file_.Load();
-  if (!stored) return tl::unexpected(stored.error());
+  if (!stored) return std::unexpected(stored.error());
   if (*stored && (*stored)->state == NodeState::kMember) {
     return Fail(ErrorCode::kInternal,
                 "refusing to delete the Raft state: node.json says that this node is a member");
   }
   if (!*stored || (*stored)->state == NodeState::kNew) {
     const auto has_run = replicas_.HasRun();
-    if (!has_run) return tl::unexpected(has_run.error());
+    if (!has_run) return std::unexpected(has_run.error());
     if (*has_run) {
       return Fail(ErrorCode::kPrecondition,
                   "Raft state exists in " + directory_.raft_path() +

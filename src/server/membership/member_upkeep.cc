@@ -156,7 +156,7 @@ void Member::ReportAddresses() {
             [&](const std::string& whom, Deadline until) {
               const auto members =
                   peers_.Readdress(whom, ReaddressRequest{self.group, address}, until);
-              told = members ? Status{} : Status(tl::unexpected(members.error()));
+              told = members ? Status{} : Status(std::unexpected(members.error()));
               if (!told) return told.error().code == ErrorCode::kExists;
               // It knows no more than this node, which may have heard of a move since.
               if (leadership().is_serving) return true;

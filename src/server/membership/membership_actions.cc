@@ -52,7 +52,7 @@ Status MembershipActions::RemoveMember(RaftId id) {
 Status MembershipActions::TakeOut(RaftId id) {
   if (Status out = RemoveMember(id); !out) return out;
   const auto forgotten = Execute(model::ForgetMember{id});
-  return forgotten ? Status{} : Status(tl::unexpected(forgotten.error()));
+  return forgotten ? Status{} : Status(std::unexpected(forgotten.error()));
 }
 
 Status MembershipActions::Change(Call change, RaftId id, std::string_view what) {

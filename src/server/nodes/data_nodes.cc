@@ -78,7 +78,7 @@ Result<AddedDataNode> DataNodes::Add(const std::string& address) {
   if (env_.member.LeaderAddress().raft.empty()) {
     return Fail(ErrorCode::kInvalid, "data node failed to contact valid meta server in list []");
   }
-  if (const Status listed = AwaitMetaNode(); !listed) return tl::unexpected(listed.error());
+  if (const Status listed = AwaitMetaNode(); !listed) return std::unexpected(listed.error());
   const Deadline deadline = env_.clock.Now() + kRemovalHeard;
   for (;;) {
     const auto registered = FindByTcpAddress(address);
@@ -94,7 +94,7 @@ Result<AddedDataNode> DataNodes::Add(const std::string& address) {
                   joined.error().message + ClientFileAdvice(address, MetaServers()));
     }
     // One that answers, and will not, is another's by now.
-    if (!joined) return tl::unexpected(joined.error());
+    if (!joined) return std::unexpected(joined.error());
     // One that was removed by force a moment ago answers from its old copy of the metadata, and has
     // not registered itself.
     if (AwaitListed(joined->id, true, kBetweenJoins)) return AddedDataNode{std::move(*joined), ""};
@@ -128,7 +128,7 @@ Status DataNodes::Unregister(const model::Node& node, const model::Origin& origi
   // the node any more.
   const bool is_deleted = deleted || (deleted.error().code == ErrorCode::kUnknownOutcome &&
                                       AwaitListed(node.id, false, kOutcomePatience));
-  if (!is_deleted) return tl::unexpected(deleted.error());
+  if (!is_deleted) return std::unexpected(deleted.error());
   // Several nodes can have registered the same loopback address.
   const std::string http = datanode::RemoteHttpAddress({node.tcp_address, node.http_address});
   const auto is_same = [&](const model::Node& other) {
@@ -149,15 +149,15 @@ Result<supervisor::Completion> DataNodes::Remove(const std::string& address,
   if (force == supervisor::Force::kYes) {
     auto adopted = env_.shards.AdoptSpareCopies(*node, origin);
     if (!adopted) return adopted;
-    if (const Status out = Unregister(*node, origin); !out) return tl::unexpected(out.error());
+    if (const Status out = Unregister(*node, origin); !out) return std::unexpected(out.error());
     PurgeHandoffTo(node->id);
     return adopted;
   }
   const auto evacuation = env_.shards.Evacuate(*node, origin);
-  if (!evacuation) return tl::unexpected(evacuation.error());
-  if (const Status out = Unregister(*node, origin); !out) return tl::unexpected(out.error());
+  if (!evacuation) return std::unexpected(evacuation.error());
+  if (const Status out = Unregister(*node, origin); !out) return std::unexpected(out.error());
   const auto why_keep = env_.shards.CheckDeparted(*node, *evacuation);
-  if (!why_keep) return tl::unexpected(why_keep.error());
+  if (!why_keep) return std::unexpected(why_keep.error());
   if (!why_keep->empty()) {
     return supervisor::Completion{
         "the files of " + address + " were left in place: " + *why_keep +
@@ -165,7 +165,7 @@ Result<supervisor::Completion> DataNodes::Remove(const std::string& address,
   }
   PurgeHandoffTo(node->id);
   if (const Status left = env_.rpc.LeaveCluster(address); !left) {
-    return tl::unexpected(left.error());
+    return std::unexpected(left.error());
   }
   AttachIfAddedMeanwhile(address);
   return supervisor::Completion{};
@@ -217,8 +217,8 @@ Result<model::Node> DataNodes::Update(const std::string& old_address,
     return Fail(ErrorCode::kUnavailable, "another update-data is in progress; retry later");
   }
   const auto status = CheckUpdate(old_address, new_address);
-  if (!status) return tl::unexpected(status.error());
-  if (const Status listed = AwaitMetaNode(); !listed) return tl::unexpected(listed.error());
+  if (!status) return std::unexpected(status.error());
+  if (const Status listed = AwaitMetaNode(); !listed) return std::unexpected(listed.error());
   const auto node = FindByTcpAddress(old_address);
   if (!node) {
     return Fail(ErrorCode::kInvalid, "no data node with bind address " + old_address + " exists");
@@ -226,7 +226,7 @@ Result<model::Node> DataNodes::Update(const std::string& old_address,
   const auto updated = store::ExecuteAndWait(
       env_.store, env_.clock,
       model::UpdateDataNode{node->id, status->http_address, status->tcp_address}, origin);
-  if (!updated) return tl::unexpected(updated.error());
+  if (!updated) return std::unexpected(updated.error());
   const auto joined = env_.rpc.JoinCluster(new_address, {MetaServers(), /*update=*/true});
   if (!joined) {
     // The answer's text is the protocol's.
@@ -234,7 +234,7 @@ Result<model::Node> DataNodes::Update(const std::string& old_address,
         "The data node's address was updated, but the new node did not join; run influxd-ctl "
         "add-data to finish",
         {{"addr", status->tcp_address}, {"error", joined.error().message}});
-    return tl::unexpected(joined.error());
+    return std::unexpected(joined.error());
   }
   return model::Node{joined->id, joined->http_address, joined->tcp_address, {}};
 }

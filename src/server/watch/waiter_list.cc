@@ -93,7 +93,7 @@ void WaiterList::TurnAway(const Error& why) {
   CHECK(loop_.IsCurrent());
   std::map<Ticket, Waiter> all = std::exchange(waiters_, {});
   all.merge(waking_);
-  for (const auto& [ticket, waiter] : all) waiter.done(tl::unexpected(why));
+  for (const auto& [ticket, waiter] : all) waiter.done(std::unexpected(why));
 }
 
 void WaiterList::TurnAwayDataNodes(const Error& why) {
@@ -103,7 +103,7 @@ void WaiterList::TurnAwayDataNodes(const Error& why) {
     const auto here = waiter++;
     if (here->second.reader == ReaderKind::kDataNode) ended.insert(waiters_.extract(here));
   }
-  for (const auto& [ticket, waiter] : ended) waiter.done(tl::unexpected(why));
+  for (const auto& [ticket, waiter] : ended) waiter.done(std::unexpected(why));
 }
 
 }  // namespace almanac::server

@@ -23,13 +23,13 @@ Status ComparedCopy::Scan(Evidence evidence, const FileFilter& is_needed,
   const bool may_be_absent = side_ == Side::kDestination && (is_absent_ || !has_scanned_);
   has_scanned_ = true;
   is_absent_ = may_be_absent && !files && files.error().code == ErrorCode::kNotFound;
-  if (!files && !is_absent_) return tl::unexpected(files.error());
+  if (!files && !is_absent_) return std::unexpected(files.error());
   files_ = std::move(files).value_or(KnownFiles());
   return {};
 }
 
 Status ComparedCopy::ScanAfterCompaction(const FileFilter& is_needed) {
-  return reader_.ScanAfterCompaction(is_needed).map(
+  return reader_.ScanAfterCompaction(is_needed).transform(
       [this](KnownFiles files) { files_ = std::move(files); });
 }
 
@@ -39,7 +39,7 @@ Result<bool> ComparedCopy::HoldFiles(std::size_t first_joined) {
   if (held) return true;
   streams.CloseIdle();
   if (streams.TakeFileGoneFlag()) return false;
-  return tl::unexpected(held.error());
+  return std::unexpected(held.error());
 }
 
 FileNumber ComparedCopy::NumberOf(const KnownFile& file) {
@@ -60,7 +60,7 @@ Result<FileCursors> ComparedCopy::OpenJoin(std::size_t first_joined) {
     (i < first_joined ? unjoined_ : joined_).insert(number);
     if (i < first_joined) continue;
     auto cursor = FileCursor::Open(reader_.streams(), files_[i], number);
-    if (!cursor) return tl::unexpected(cursor.error());
+    if (!cursor) return std::unexpected(cursor.error());
     cursors.push_back(std::move(*cursor));
   }
   return cursors;
@@ -78,7 +78,7 @@ Status ComparedCopy::LookUpInFile(const ValueBatch& batch, Values values, const 
     }
     if (cursor == nullptr) {
       auto opened = FileCursor::Open(reader_.streams(), file, number);
-      if (!opened) return tl::unexpected(opened.error());
+      if (!opened) return std::unexpected(opened.error());
       cursor = std::move(*opened);
     }
     const ColumnName& name = batch.NameOf(value);
@@ -87,7 +87,7 @@ Status ComparedCopy::LookUpInFile(const ValueBatch& batch, Values values, const 
     if (cursor->name() != name) continue;
     const Result<ValueSlice> found =
         cursor->SkipBefore(value.time).and_then([&] { return cursor->Take(value.time); });
-    if (!found) return tl::unexpected(found.error());
+    if (!found) return std::unexpected(found.error());
     if (found->empty()) continue;
     value.file[side_] = number;
     value.is_same[side_] =
@@ -116,7 +116,7 @@ Result<std::optional<tsm::FileName>> ComparedCopy::MarkDeletedValues(const Value
       const KnownFile& file = *found->second;
       if (file.deletions == nullptr) continue;
       const auto tombstones = file.deletions->Parsed(operation_.shared.memory);
-      if (!tombstones) return tl::unexpected(tombstones.error());
+      if (!tombstones) return std::unexpected(tombstones.error());
       if (!(*tombstones)->Covers(batch.NameOf(value).key, value.time)) continue;
     }
     // The delete may not have reached the other copy yet.
@@ -159,7 +159,7 @@ Status ComparedCopy::SearchFiles(const ValueBatch& batch, Values values, bool in
     is_file_gone = !step && reader_.streams().TakeFileGoneFlag();
     if (is_file_gone) continue;
     const auto marked = step.and_then([&] { return MarkDeletedValues(batch, values); });
-    if (!marked) return tl::unexpected(marked.error());
+    if (!marked) return std::unexpected(marked.error());
     doubted = *marked;
     if (!doubted) return {};
   }

@@ -26,8 +26,8 @@ constexpr int kJoinsMax = 4;
 /// shorter.
 constexpr int kPreparationsMax = 12;
 
-tl::unexpected<Failure> KeepsCompacting() {
-  return tl::unexpected(Failure{Outcome::kRetry, "the data nodes keep compacting the shard"});
+std::unexpected<Failure> KeepsCompacting() {
+  return std::unexpected(Failure{Outcome::kRetry, "the data nodes keep compacting the shard"});
 }
 
 class Comparison {
@@ -149,7 +149,7 @@ class Comparison {
     Attempt<> step = ScanCopies();
     for (int joins = 0; step && joins < kJoinsMax; ++joins) {
       const Attempt<JoinPlan> plan = Prepare(/*is_first=*/joins == 0);
-      if (!plan) return tl::unexpected(plan.error());
+      if (!plan) return std::unexpected(plan.error());
       if (joins == 0) NoteSourceFiles();
       is_equal_ = plan->is_equal && joins == 0;
       if (plan->is_needless) return {};
@@ -206,19 +206,19 @@ class Comparison {
       return holds && file.may_be_gone && file.kept->form != KeptBytes::Form::kWhole;
     };
     if (std::ranges::any_of(files, is_needed)) {
-      return Scan(side, Evidence::kAny, is_needed).map([] { return false; });
+      return Scan(side, Evidence::kAny, is_needed).transform([] { return false; });
     }
     const Result<bool> is_held = holds ? copies_[side].HoldFiles(first_joined) : true;
     if (!is_held) return ReadFailure(is_held.error(), side);
     if (*is_held) return true;
-    return ScanAfterCompaction(side).map([] { return false; });
+    return ScanAfterCompaction(side).transform([] { return false; });
   }
 
   /// Plans a join. After a scan, it returns to the same copy before any other long read, in which
   /// that copy's newest files would be compacted again.
   Attempt<JoinPlan> Prepare(bool is_first) {
     for (int round = 0; round < kPreparationsMax; ++round) {
-      if (Attempt<> step = ScanDeferredDestination(); !step) return tl::unexpected(step.error());
+      if (Attempt<> step = ScanDeferredDestination(); !step) return std::unexpected(step.error());
       const JoinPlan plan = PlanJoin(operation_, pair_, options_, copies_.source.files(),
                                      copies_.destination.files());
       Attempt<bool> is_ready = true;
@@ -228,7 +228,7 @@ class Comparison {
         const bool is_lazy = is_first && plan.skips_surplus && side == Side::kDestination;
         is_ready = PrepareFiles(side, plan.first_joined[side], /*holds=*/!is_lazy);
       }
-      if (!is_ready) return tl::unexpected(is_ready.error());
+      if (!is_ready) return std::unexpected(is_ready.error());
       if (*is_ready) return plan;
     }
     return KeepsCompacting();
@@ -259,7 +259,7 @@ class Comparison {
       if (!filled) return Interrupt(join, batch, filled.error());
       has_ended = *filled;
       if (!has_ended && batch.values().empty()) {
-        return tl::unexpected(Failure{
+        return std::unexpected(Failure{
             Outcome::kRetry,
             "a value of " + operation_.path().Directory() + " does not fit the free memory"});
       }
@@ -300,7 +300,7 @@ class Comparison {
                       rechecked_at_);
     if (!pace_.is_outrun()) return {};
     operation_.task.deliveries.at({pair_.source, pair_.destination}).is_outrun = true;
-    return tl::unexpected(Failure{Outcome::kOutrun, "clients write faster than the merge"});
+    return std::unexpected(Failure{Outcome::kOutrun, "clients write faster than the merge"});
   }
 
   Attempt<> Settle(const ValueBatch& batch) {
@@ -327,7 +327,7 @@ class Comparison {
     SkipConflictingTypes(batch);
     for (const Value& value : batch.values()) Count(batch, value);
     if (options_.missing_max != 0 && report_.missing > options_.missing_max) {
-      return tl::unexpected(Failure{
+      return std::unexpected(Failure{
           Outcome::kNeedsUpload, "data node " + NodeOf(Side::kDestination) + " lacks more than " +
                                      std::to_string(options_.missing_max) + " values"});
     }
@@ -399,7 +399,7 @@ class Comparison {
     for (const KnownFile& file : std::exchange(unchecked_, {})) {
       if (file.kept->form == KeptBytes::Form::kNothing) continue;
       const auto cursor = FileCursor::Open(copies_.source.reader().streams(), file);
-      Status step = cursor.map([](const auto&) {});
+      Status step = cursor.transform([](const auto&) {});
       while (step && (*cursor)->has_key()) step = (*cursor)->NextKey();
       // The file is not opened again, so a compaction is no reason to join again.
       static_cast<void>(copies_.source.reader().streams().TakeFileGoneFlag());

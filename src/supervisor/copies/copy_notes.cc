@@ -53,8 +53,7 @@ std::vector<std::string> CopyNotes::TombstonesOf(const CopyKey& copy) {
 void CopyNotes::AddTombstones(const CopyKey& copy, const std::string& file) {
   const std::lock_guard lock(mutex_);
   Note& note = Use(copy);
-  if (file.size() > kNotedTombstoneBytesMax ||
-      std::ranges::find(note.tombstones, file) != note.tombstones.end()) {
+  if (file.size() > kNotedTombstoneBytesMax || std::ranges::contains(note.tombstones, file)) {
     return;
   }
   while (tombstone_bytes_ + file.size() > kNotedTombstoneBytesMax) {

@@ -89,7 +89,8 @@ Result<std::optional<KnownFiles>> CopyReader::Walk(SkippedFiles& skipped, const 
   FileWalk walk(operation_, node(), last_.files);
   options.since = skipped.since;
   options.confirms_end = options.confirms_end && !claim_;
-  if (Status opened = walk.Open(std::move(options)); !opened) return tl::unexpected(opened.error());
+  if (Status opened = walk.Open(std::move(options)); !opened)
+    return std::unexpected(opened.error());
   if (claim_ && counts_files_first_) {
     claim_->counters =
         operation_.shared.witness.ReadCounters(operation_.client, node(), key_.second);
@@ -97,19 +98,19 @@ Result<std::optional<KnownFiles>> CopyReader::Walk(SkippedFiles& skipped, const 
   KnownFiles files;
   for (bool has_reserved = false;;) {
     const auto next = walk.Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     if (*next == nullptr) break;
     const Result<tsm::Sink> sink = relay ? relay(**next) : tsm::Sink();
-    if (!sink) return tl::unexpected(sink.error());
+    if (!sink) return std::unexpected(sink.error());
     const bool visits = visitor && (!relay || *sink);
     const bool is_large = (*next)->size >= operation_.shared.tuning.large_bytes;
     if (visits && is_large && !std::exchange(has_reserved, true)) {
-      if (Status reserved = streams_.Reserve(); !reserved) return tl::unexpected(reserved.error());
+      if (Status reserved = streams_.Reserve(); !reserved) return std::unexpected(reserved.error());
     }
     Result<KnownFile> file = walk.Read(/*keeps=*/true, *sink);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     if (Status visited = visits ? visitor(*file) : Status(); !visited) {
-      return tl::unexpected(visited.error());
+      return std::unexpected(visited.error());
     }
     // A copied directory can have a tombstone file that is older than its TSM file.
     const KnownFile* before = FindFile(last_.files, file->name);
@@ -163,7 +164,7 @@ void CopyReader::Assume(KnownFiles uploaded, const std::map<tsm::FileName, Insta
   Remember(std::move(uploaded), /*is_whole=*/false, listing);
 }
 
-tl::unexpected<Error> CopyReader::KeepsChanging() const {
+std::unexpected<Error> CopyReader::KeepsChanging() const {
   return Fail(ErrorCode::kUnavailable, "the files of shard " + std::to_string(key_.second.value()) +
                                            " on data node " + node() +
                                            " were compacted while they were being read");
@@ -179,7 +180,7 @@ Result<bool> CopyReader::ScanOnce(Evidence evidence, std::uint64_t threshold,
   // After a flush, the listed size is that of the files.
   if (last_.is_worth_listing) {
     const auto flushed = datanode::StreamsShard(operation_.client, node(), key_.second);
-    if (!flushed) return tl::unexpected(flushed.error());
+    if (!flushed) return std::unexpected(flushed.error());
   }
   const std::optional<HeldShard> listing = Listing();
   const bool is_unchanged = listing && listing == last_.listing;
@@ -192,7 +193,7 @@ Result<bool> CopyReader::ScanOnce(Evidence evidence, std::uint64_t threshold,
   SkippedFiles skipped =
       may_skip ? ChooseSkippedFiles(last_, threshold, is_needed) : SkippedFiles();
   auto walked = Walk(skipped, nullptr, nullptr);
-  if (!walked) return tl::unexpected(walked.error());
+  if (!walked) return std::unexpected(walked.error());
   std::optional<KnownFiles> files = std::move(*walked);
   const bool is_incremental = !skipped.files.empty();
   if (files && listing && is_incremental) {
@@ -241,13 +242,13 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
     const Rereading rereading(operation_.progress, /*is_repeated=*/breadth >= Breadth::kQuarter);
     const Result<bool> adds_up =
         ScanOnce(evidence, threshold, Widened(is_needed, breadth, last_.files));
-    if (!adds_up) return tl::unexpected(adds_up.error());
+    if (!adds_up) return std::unexpected(adds_up.error());
     if (!*adds_up) {
       ++step;
       continue;
     }
     const Result<datanode::StreamConfirmation> confirmation = Confirm();
-    if (!confirmation) return tl::unexpected(confirmation.error());
+    if (!confirmation) return std::unexpected(confirmation.error());
     if (!confirmation->is_contradicted()) return last_.files;
 
     last_.listing.reset();
@@ -264,7 +265,7 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
     // A busy copy changes during every slow stream, so figures from after it would never agree.
     counts_files_first_ = true;
     auto held = operation_.shared.witness.uploads().BlockUploads(operation_.client, node());
-    if (!held) return tl::unexpected(held.error());
+    if (!held) return std::unexpected(held.error());
     hold = std::move(*held);
   }
   return KeepsChanging();
@@ -294,7 +295,7 @@ Result<KnownFiles> CopyReader::Stream(const Relay& relay, const FileVisitor& vis
   SkippedFiles none;
   auto walked = Walk(none, relay, visitor);
   streams_.CloseIdle();
-  if (!walked) return tl::unexpected(walked.error());
+  if (!walked) return std::unexpected(walked.error());
   std::optional<KnownFiles>& files = *walked;
   if (!files) return KeepsChanging();
   Remember(std::move(*files), /*is_whole=*/true, listing);
@@ -318,11 +319,11 @@ Result<std::optional<TailMark>> CopyReader::VisitFlushes(TailMark mark,
   FileWalk walk(operation_, node(), last_.files);
   const Status opened =
       walk.Open({.since = mark.since, .proves_flush = false, .confirms_end = false});
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   KnownFiles flushes;
   for (;;) {
     const auto next = walk.Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     if (*next == nullptr) return flushes.empty() ? mark : MarkAfter(flushes);
     const tsm::FileName name = (*next)->name;
     if (name.generation <= mark.generation) continue;
@@ -331,8 +332,8 @@ Result<std::optional<TailMark>> CopyReader::VisitFlushes(TailMark mark,
       return std::nullopt;
     }
     Result<KnownFile> file = walk.Read(/*keeps=*/true);
-    if (!file) return tl::unexpected(file.error());
-    if (const Status visited = visitor(*file); !visited) return tl::unexpected(visited.error());
+    if (!file) return std::unexpected(file.error());
+    if (const Status visited = visitor(*file); !visited) return std::unexpected(visited.error());
     file->kept = nullptr;
     flushes.push_back(std::move(*file));
   }
@@ -340,9 +341,9 @@ Result<std::optional<TailMark>> CopyReader::VisitFlushes(TailMark mark,
 
 Status CopyReader::Peek() {
   const auto stream = FileStream::Open(operation_, node(), {.proves_flush = false});
-  if (!stream) return tl::unexpected(stream.error());
+  if (!stream) return std::unexpected(stream.error());
   const auto first = (*stream)->Next();
-  if (!first) return tl::unexpected(first.error());
+  if (!first) return std::unexpected(first.error());
   const std::uint64_t size = *first == nullptr ? 0 : (*first)->size;
   if (size >= operation_.shared.tuning.listed_bytes()) {
     last_.is_worth_listing = true;

@@ -105,7 +105,7 @@ class CopyReader {
                                                        datanode::StreamOptions options = {});
   /// `listing` is from before the scan.
   void Remember(KnownFiles files, bool is_whole, std::optional<HeldShard> listing);
-  [[nodiscard]] tl::unexpected<Error> KeepsChanging() const;
+  [[nodiscard]] std::unexpected<Error> KeepsChanging() const;
 
   const Operation& operation_;
   const CopyKey key_;

@@ -104,7 +104,7 @@ class FileRelay {
                   operation_.shared.tuning.upload_guard, datanode::EmptyCopy::kFill);
             });
     has_found_copy_ = !uploaded && uploaded.error().code == ErrorCode::kExists;
-    if (!uploaded && failure_) return tl::unexpected(*failure_);
+    if (!uploaded && failure_) return std::unexpected(*failure_);
     if (!uploaded) return Rejection(uploaded.error());
     CopyReader destination(operation_, pair_.destination);
     destination.Assume(uploaded_, sent_at_);
@@ -120,14 +120,14 @@ class FileRelay {
   [[nodiscard]] bool has_found_copy() const { return has_found_copy_; }
 
  private:
-  static tl::unexpected<Failure> Rejection(const Error& error) {
+  static std::unexpected<Failure> Rejection(const Error& error) {
     Outcome outcome = Outcome::kRetry;
     if (error.code == ErrorCode::kClosed) outcome = Outcome::kStopped;
     if (error.code == ErrorCode::kPrecondition) outcome = Outcome::kNotAccepted;
     if (error.code == ErrorCode::kInvalid) outcome = Outcome::kRefused;
     if (error.code == ErrorCode::kUnknownOutcome) outcome = Outcome::kHung;
     if (error.code == ErrorCode::kExhausted) outcome = Outcome::kCut;
-    return tl::unexpected(Failure{outcome, error.message});
+    return std::unexpected(Failure{outcome, error.message});
   }
 
   Status Send(datanode::UploadWriter& writer) {
@@ -144,7 +144,7 @@ class FileRelay {
     if (!failure_ && sent_ && !writer.stop().stop_requested()) {
       failure_ = ReadFailure(relayed.error(), Side::kSource).value();
     }
-    return tl::unexpected(relayed.error());
+    return std::unexpected(relayed.error());
   }
 
   /// Streams the blocks again only if `blocks_` has not found them sound on their way.
@@ -187,7 +187,7 @@ class FileRelay {
       return Fail(ErrorCode::kPrecondition, failure_->reason);
     }
     sent_ = writer.AddFile(file.name, file.size);
-    if (!sent_) return tl::unexpected(sent_.error());
+    if (!sent_) return std::unexpected(sent_.error());
     blocks_ = {};
     Instant& sent_at = sent_at_[file.name] = operation_.client.clock().Now();
     return tsm::Sink([this, &writer, &sent_at](std::string_view piece) {
@@ -299,7 +299,7 @@ Result<bool> FileCopies::IsUnchanged(const std::string& node, const ShardIdentit
   if (files) return !version.empty() && reader.WholeVersion() == version;
   // A copy that the node no longer lists may have failed to open, so its contents are unknown.
   if (files.error().code == ErrorCode::kNotFound) return false;
-  return tl::unexpected(files.error());
+  return std::unexpected(files.error());
 }
 
 IndexReport FileCopies::CheckIndex(const std::string& node, const ShardIdentity& shard,

@@ -22,11 +22,11 @@ Result<std::unique_ptr<FileCursor>> FileCursor::Open(FileStreams& streams, const
   CHECK(!file.lacks_deletions());
   auto cursor = std::make_unique<FileCursor>(streams, file, number);
   if (Status opened = cursor->OpenIndex(); !opened) return cursor->AnnotateWithFile(opened.error());
-  if (Status read = cursor->NextKey(); !read) return tl::unexpected(read.error());
+  if (Status read = cursor->NextKey(); !read) return std::unexpected(read.error());
   return cursor;
 }
 
-tl::unexpected<Error> FileCursor::AnnotateWithFile(const Error& error) const {
+std::unexpected<Error> FileCursor::AnnotateWithFile(const Error& error) const {
   return Annotate(error, streams_.operation().path().Directory() + tsm::FormatFileName(file_.name) +
                              " on data node " + streams_.node());
 }
@@ -45,7 +45,7 @@ Status FileCursor::OpenIndex() {
   if (offset == 0) return tsm::Corrupt("a TSM file is truncated, or its footer is damaged");
   if (file_.deletions != nullptr) {
     const auto parsed = file_.deletions->Parsed(shared.memory);
-    if (!parsed) return tl::unexpected(parsed.error());
+    if (!parsed) return std::unexpected(parsed.error());
     tombstones_ = *parsed;
   }
   const auto form = file_.kept != nullptr ? file_.kept->form : KeptBytes::Form::kNothing;
@@ -62,7 +62,7 @@ Status FileCursor::OpenIndex() {
     from = file_.kept->from;
   } else {
     auto stream = streams_.At(file_);
-    if (!stream) return tl::unexpected(stream.error());
+    if (!stream) return std::unexpected(stream.error());
     index_stream_ = std::move(*stream);
   }
   tsm::Source& source = packed_index_ != nullptr ? *packed_index_ : *index_stream_;
@@ -74,7 +74,7 @@ Status FileCursor::OpenIndex() {
 
 Status FileCursor::OpenBlocks() {
   auto stream = streams_.At(file_);
-  if (!stream) return tl::unexpected(stream.error());
+  if (!stream) return std::unexpected(stream.error());
   block_stream_ = std::move(*stream);
   blocks_ = std::make_unique<tsm::SectionReader>(
       *block_stream_, file_.index_offset, streams_.operation().shared.tuning.read_ahead_bytes());
@@ -172,7 +172,7 @@ Status FileCursor::CheckBlocks() {
 
 Status FileCursor::DecodeBlock() {
   const auto block = PeekBlock();
-  if (!block) return tl::unexpected(block.error());
+  if (!block) return std::unexpected(block.error());
   if (Status decoded = tsm::Decode(**block, &scratch_); !decoded)
     return AnnotateWithFile(decoded.error());
   DropBlock();
@@ -215,7 +215,7 @@ Status FileCursor::SkipBefore(std::int64_t time) {
 
 Result<ValueSlice> FileCursor::Take(std::int64_t last) {
   while (next_ < earliest_.size() && earliest_[next_] <= last) {
-    if (Status decoded = DecodeBlock(); !decoded) return tl::unexpected(decoded.error());
+    if (Status decoded = DecodeBlock(); !decoded) return std::unexpected(decoded.error());
   }
   const auto rest = std::span(decoded_.times).subspan(taken_);
   const auto count = static_cast<std::size_t>(std::ranges::upper_bound(rest, last) - rest.begin());
@@ -226,7 +226,7 @@ Result<ValueSlice> FileCursor::Take(std::int64_t last) {
 Status VisitKeys(FileStreams& streams, const KnownFile& file,
                  const std::function<Status(FileCursor&)>& visitor) {
   const auto opened = FileCursor::Open(streams, file);
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   FileCursor& cursor = **opened;
   Status step;
   while (step && cursor.has_key()) {

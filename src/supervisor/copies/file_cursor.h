@@ -69,7 +69,7 @@ class FileCursor {
   [[nodiscard]] Status ChargeStream();
   [[nodiscard]] Status SkipBlock();
   [[nodiscard]] Status DecodeBlock();
-  [[nodiscard]] tl::unexpected<Error> AnnotateWithFile(const Error& error) const;
+  [[nodiscard]] std::unexpected<Error> AnnotateWithFile(const Error& error) const;
 
   FileStreams& streams_;
   const KnownFile file_;

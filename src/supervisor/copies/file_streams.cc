@@ -24,7 +24,7 @@ Result<bool> AdvanceTo(FileStream& stream, const KnownFile& file,
   if (stream.name() == file.name) return stream.file_size() == file.tsm_size;
   for (;;) {
     const auto next = stream.Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     if (*next == nullptr || (*next)->name > file.name) return false;
     if ((*next)->name == file.name) return (*next)->size == file.tsm_size;
     if (ends_at && ends_at(**next)) return false;
@@ -38,14 +38,14 @@ Result<std::unique_ptr<FileStream>> FileStream::Open(const Operation& operation,
                                                      datanode::StreamOptions options) {
   options.flush_patience = operation.shared.tuning.flush_patience;
   auto stream = datanode::ShardStream::Open(operation.client, node, operation.path(), options);
-  if (!stream) return tl::unexpected(stream.error());
+  if (!stream) return std::unexpected(stream.error());
   return std::make_unique<FileStream>(operation, std::move(*stream), options.since);
 }
 
 Result<datanode::ShardFile*> FileStream::Next() {
-  if (Status skipped = tsm::Skip(*this, unread_); !skipped) return tl::unexpected(skipped.error());
+  if (Status skipped = tsm::Skip(*this, unread_); !skipped) return std::unexpected(skipped.error());
   auto next = stream_->Next();
-  if (!next) return tl::unexpected(next.error());
+  if (!next) return std::unexpected(next.error());
   std::optional<datanode::ShardFile>& file = *next;
   if (!file) return nullptr;
   file_ = std::move(*file);
@@ -62,7 +62,7 @@ Result<std::size_t> FileStream::Read(std::span<char> out) {
   if (!got) return got;
   unread_ -= *got;
   operation_.progress.bytes_read += *got;
-  return throttle.Take(*got, operation_.client.stop()).map([&] { return *got; });
+  return throttle.Take(*got, operation_.client.stop()).transform([&] { return *got; });
 }
 
 std::uint64_t FileStreams::BytesBefore(const KnownFile& file, std::int64_t since,
@@ -105,7 +105,7 @@ std::unique_ptr<FileStream> FileStreams::TakeIdle(const KnownFile& file,
   }
 }
 
-tl::unexpected<Error> FileStreams::Gone(const KnownFile& file) {
+std::unexpected<Error> FileStreams::Gone(const KnownFile& file) {
   was_file_gone_ = true;
   gone_file_ = file.name;
   return Fail(ErrorCode::kUnavailable, "the file was replaced while it was being read");
@@ -118,7 +118,7 @@ Result<std::unique_ptr<FileStream>> FileStreams::At(const KnownFile& file) {
   auto stream = FileStream::Open(operation_, node_, {.since = since, .proves_flush = false});
   if (!stream && stream.error().code != ErrorCode::kNotFound) return stream;
   const Result<bool> has_file = stream ? AdvanceTo(**stream, file) : false;
-  if (!has_file) return tl::unexpected(has_file.error());
+  if (!has_file) return std::unexpected(has_file.error());
   if (*has_file) return stream;
   // Only a stream that was opened before the compaction still has the file.
   if (auto held = TakeIdle(file, std::nullopt)) return held;
@@ -143,7 +143,7 @@ void FileStreams::Keep(std::unique_ptr<FileStream> stream, std::int64_t until) {
 Status FileStreams::Reserve() {
   for (int streams = 0; streams < kStreamsPerCursorMax; ++streams) {
     auto stream = FileStream::Open(operation_, node_, {.proves_flush = false});
-    if (!stream) return tl::unexpected(stream.error());
+    if (!stream) return std::unexpected(stream.error());
     Keep(std::move(*stream), std::numeric_limits<std::int64_t>::max());
   }
   return {};
@@ -158,7 +158,7 @@ Status FileStreams::HoldOne(const KnownFile& file, std::vector<Distant>& distant
   const std::int64_t since = file.modified.first - 1;
   auto stream = FileStream::Open(operation_, node_, {.since = since, .proves_flush = false});
   if (!stream && stream.error().code == ErrorCode::kNotFound) return Gone(file);
-  if (!stream) return tl::unexpected(stream.error());
+  if (!stream) return std::unexpected(stream.error());
   FileStream& held = **stream;
   Keep(std::move(*stream), std::ranges::max(files_, {}, &KnownFile::modified).modified.last);
   if (BytesBefore(file, since, {}) < tuning.large_bytes) return Reach(held, file);

@@ -96,7 +96,7 @@ class FileStreams {
   using Distant = std::pair<FileStream*, const KnownFile*>;
   [[nodiscard]] Status HoldOne(const KnownFile& file, std::vector<Distant>& distant);
   [[nodiscard]] Status Reach(FileStream& stream, const KnownFile& file);
-  [[nodiscard]] tl::unexpected<Error> Gone(const KnownFile& file);
+  [[nodiscard]] std::unexpected<Error> Gone(const KnownFile& file);
   /// The bytes that a stream for `since` sends between the files `after` and `file`.
   [[nodiscard]] std::uint64_t BytesBefore(const KnownFile& file, std::int64_t since,
                                           const tsm::FileName& after) const;

@@ -29,19 +29,20 @@ tsm::TimeRange TimesShownAs(std::int64_t rounded_ns) {
 
 Status FileWalk::Open(datanode::StreamOptions options) {
   options.on_lone_tombstone = [this](datanode::ShardFile file) {
-    return KeepDeletions(std::move(file.tombstones)).map([&](std::shared_ptr<TombstoneFile> kept) {
-      lone_deletions_.emplace_back(file.name, std::move(kept));
-    });
+    return KeepDeletions(std::move(file.tombstones))
+        .transform([&](std::shared_ptr<TombstoneFile> kept) {
+          lone_deletions_.emplace_back(file.name, std::move(kept));
+        });
   };
   auto stream = FileStream::Open(operation_, node_, std::move(options));
-  if (!stream) return tl::unexpected(stream.error());
+  if (!stream) return std::unexpected(stream.error());
   stream_ = std::move(*stream);
   return {};
 }
 
 Result<const datanode::ShardFile*> FileWalk::Next() {
   const auto next = stream_->Next();
-  if (!next) return tl::unexpected(next.error());
+  if (!next) return std::unexpected(next.error());
   if (file_ = *next; file_ == nullptr) return nullptr;
   passed_.emplace_back(file_->modified_ns, file_->size);
   if (!file_->tombstones.empty()) {
@@ -154,9 +155,9 @@ Result<KnownFile> FileWalk::Read(bool keeps, const tsm::Sink& relay) {
                        before->modified.Overlaps(file.modified) &&
                        (before->kept->form == KeptBytes::Form::kWhole || !IsCostlyToReach());
   const auto kept = keeps && !is_kept ? std::make_shared<KeptBytes>() : nullptr;
-  if (Status read = ReadBytes(file, kept.get(), relay); !read) return tl::unexpected(read.error());
+  if (Status read = ReadBytes(file, kept.get(), relay); !read) return std::unexpected(read.error());
   auto deletions = KeepDeletions(std::move(file_->tombstones));
-  if (!deletions) return tl::unexpected(deletions.error());
+  if (!deletions) return std::unexpected(deletions.error());
   file.SetDeletions(std::move(*deletions));
   if (before != nullptr && before->tsm_digest == file.tsm_digest) file.kept = before->kept;
   if (kept != nullptr && kept->form == KeptBytes::Form::kWhole && before != nullptr)

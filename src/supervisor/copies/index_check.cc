@@ -70,7 +70,7 @@ class SeriesDigests {
  private:
   /// Leaves out backslashes, because keys that differ only in them can name one series.
   static Digest DigestOfSeries(std::string_view series) {
-    if (series.find('\\') == std::string_view::npos) return DigestOf(series);
+    if (!series.contains('\\')) return DigestOf(series);
     std::string plain(series);
     std::erase(plain, '\\');
     return DigestOf(plain);
@@ -102,7 +102,7 @@ Result<bool> HasUndeletedValue(FileCursor& cursor) {
   while (cursor.has_values()) {
     if (cursor.self_contained_entry() != nullptr) return true;
     const Result<ValueSlice> slice = cursor.Take(cursor.step_end());
-    if (!slice) return tl::unexpected(slice.error());
+    if (!slice) return std::unexpected(slice.error());
     if (!slice->empty()) return true;
   }
   return false;
@@ -115,14 +115,14 @@ class IndexCheck {
 
   Attempt<> Run(IndexMode mode) {
     const Attempt<IndexKind> kind = KindOfIndex();
-    if (!kind) return tl::unexpected(kind.error());
+    if (!kind) return std::unexpected(kind.error());
     const bool is_forced = mode == IndexMode::kRepairAfterDeletion && *kind != IndexKind::kOwn;
     const bool counts = *kind != IndexKind::kShared;
     if (!counts && !is_forced) return {};
     // Count the index before the flush. A later count would include new series, which could conceal
     // missing ones.
     const Attempt<std::uint64_t> before = counts ? CountIndexed() : Attempt<std::uint64_t>(0);
-    if (!before) return tl::unexpected(before.error());
+    if (!before) return std::unexpected(before.error());
     // An incremental scan can keep the series of a file that has gone. That only sends a check on
     // to Compare(), whose scan is whole. A repair would write such series into the index.
     const Evidence evidence = mode == IndexMode::kCheck ? Evidence::kAny : Evidence::kWhole;
@@ -178,7 +178,7 @@ class IndexCheck {
     const auto is_needed = [](const KnownFile& file) {
       return file.lacks_deletions() || file.kept == nullptr;
     };
-    return reader_.Scan(evidence, is_needed).map([&](KnownFiles files) {
+    return reader_.Scan(evidence, is_needed).transform([&](KnownFiles files) {
       files_ = std::move(files);
     });
   }
@@ -210,7 +210,7 @@ class IndexCheck {
   // before and after the index is counted, a complete index must have included it.
   Attempt<> Compare() {
     const Attempt<std::uint64_t> first = CountIndexed();
-    if (!first) return tl::unexpected(first.error());
+    if (!first) return std::unexpected(first.error());
     if (*first >= series_.size()) return {};
     series_.Seal();
     const Status marked = Scan(Evidence::kWhole).and_then([&] {
@@ -222,7 +222,7 @@ class IndexCheck {
     if (!marked) return FirstReadFailure(marked.error());
     // Count a second time, because a node reports 0 series while it reopens the shard.
     const Attempt<std::uint64_t> second = CountIndexed();
-    if (!second) return tl::unexpected(second.error());
+    if (!second) return std::unexpected(second.error());
     const std::uint64_t stored = series_.CountMarked();
     unindexed_ = stored - std::min(stored, std::max(*first, *second));
     return {};
@@ -232,9 +232,9 @@ class IndexCheck {
     Attempt<> written;
     const Status visited = Visit([&](std::string_view series) -> Status {
       // Several series with backslashes can share a digest.
-      if (series_.Mark(series) && series.find('\\') == std::string_view::npos) return {};
+      if (series_.Mark(series) && !series.contains('\\')) return {};
       auto point = datanode::EncodeIndexPoint(series);
-      if (!point) return tl::unexpected(point.error());
+      if (!point) return std::unexpected(point.error());
       bytes_ += point->size();
       points_.push_back(std::move(*point));
       if (FillsWrite(operation_, points_.size(), bytes_)) written = Flush();

@@ -13,7 +13,7 @@ namespace {
 /// The estimated overhead of one deleted key: a map node with its string and vector.
 constexpr std::size_t kBytesPerDeletedKey = 128;
 
-tl::unexpected<Error> TooManyDeletes() {
+std::unexpected<Error> TooManyDeletes() {
   return Fail(ErrorCode::kExhausted,
               "its tombstones do not fit the memory that is free; retry after a compaction");
 }
@@ -30,7 +30,7 @@ Result<std::shared_ptr<TombstoneFile>> TombstoneFile::Keep(std::string file, Mem
 Result<const tsm::Tombstones*> TombstoneFile::Parsed(MemoryBudget& budget) {
   if (parsed_) return &*parsed_;
   auto tombstones = tsm::Tombstones::Parse(file_, kParsedTombstoneBytesMax);
-  if (!tombstones) return tl::unexpected(tombstones.error());
+  if (!tombstones) return std::unexpected(tombstones.error());
   std::size_t bytes = 0;
   for (const auto& [key, ranges] : tombstones->ranges()) {
     bytes += kBytesPerDeletedKey + key.size() + ranges.capacity() * sizeof(tsm::TimeRange);

@@ -37,13 +37,13 @@ Result<bool> MergeJoin::BeginColumn() {
   for (const Side side : kBothSides) {
     reading_ = side;
     for (FileCursor* cursor : active_[side]) {
-      if (Status moved = cursor->NextKey(); !moved) return tl::unexpected(moved.error());
+      if (Status moved = cursor->NextKey(); !moved) return std::unexpected(moved.error());
     }
     active_[side].clear();
     for (const auto& cursor : cursors_[side]) {
       if (!has_begun_) {
         if (Status moved = cursor->Seek(position_.name()); !moved) {
-          return tl::unexpected(moved.error());
+          return std::unexpected(moved.error());
         }
       }
       if (cursor->has_key() && (first == nullptr || cursor->name() < first->name())) {
@@ -64,7 +64,7 @@ Result<bool> MergeJoin::BeginColumn() {
       if (!cursor->has_key() || cursor->name() != position_.name()) continue;
       active_[side].push_back(cursor.get());
       if (Status moved = cursor->SkipBefore(position_.time); !moved) {
-        return tl::unexpected(moved.error());
+        return std::unexpected(moved.error());
       }
     }
   }
@@ -81,7 +81,7 @@ Result<bool> MergeJoin::DropEqualBlocks(std::int64_t last) {
     if (entry == nullptr || entry->times.last != last) return false;
     reading_ = side;
     const auto block = only[side]->PeekBlock();
-    if (!block) return tl::unexpected(block.error());
+    if (!block) return std::unexpected(block.error());
     bytes[side] = (*block)->bytes;
   }
   if (bytes.source != bytes.destination) return false;
@@ -96,7 +96,7 @@ Status MergeJoin::Collect(Side side, std::int64_t last) {
   for (FileCursor* cursor : active_[side]) {
     if (!cursor->has_values() || cursor->first_time() > last) continue;
     const Result<ValueSlice> slice = cursor->Take(last);
-    if (!slice) return tl::unexpected(slice.error());
+    if (!slice) return std::unexpected(slice.error());
     if (all.empty()) {
       all = *slice;
     } else if (!slice->empty()) {
@@ -119,7 +119,7 @@ Result<bool> MergeJoin::SkipSurplus() {
   if (!first) return false;
   reading_ = Side::kDestination;
   for (FileCursor* cursor : active_.destination) {
-    if (Status moved = cursor->SkipBefore(*first); !moved) return tl::unexpected(moved.error());
+    if (Status moved = cursor->SkipBefore(*first); !moved) return std::unexpected(moved.error());
   }
   return true;
 }
@@ -142,7 +142,7 @@ Result<bool> MergeJoin::Step() {
   if (!are_equal) return are_equal;
   for (const Side side : kBothSides) {
     if (*are_equal) break;
-    if (Status read = Collect(side, last); !read) return tl::unexpected(read.error());
+    if (Status read = Collect(side, last); !read) return std::unexpected(read.error());
   }
   // The position can advance already, because the caller compares the slices before anything else
   // can fail.

@@ -110,7 +110,7 @@ struct Failure {
 };
 
 template <typename T = void>
-using Attempt = tl::expected<T, Failure>;
+using Attempt = std::expected<T, Failure>;
 
 enum class Side : std::uint8_t { kSource, kDestination };
 
@@ -131,7 +131,7 @@ struct Both {
 };
 
 /// The outcome for an error in reading a copy (see datanode/shard_stream.h).
-[[nodiscard]] inline tl::unexpected<Failure> ReadFailure(const Error& error, Side side) {
+[[nodiscard]] inline std::unexpected<Failure> ReadFailure(const Error& error, Side side) {
   Outcome outcome = Outcome::kRetry;
   if (error.code == ErrorCode::kClosed) {
     outcome = Outcome::kStopped;
@@ -142,14 +142,14 @@ struct Both {
   } else if (error.code == ErrorCode::kPrecondition) {
     outcome = side == Side::kSource ? Outcome::kSourceUnflushed : Outcome::kDestinationUnflushed;
   }
-  return tl::unexpected(Failure{outcome, error.message});
+  return std::unexpected(Failure{outcome, error.message});
 }
 
 /// The same for an operation's first scan of the source. Only then does its absence imply that
 /// nothing was written.
-[[nodiscard]] inline tl::unexpected<Failure> FirstReadFailure(const Error& error) {
+[[nodiscard]] inline std::unexpected<Failure> FirstReadFailure(const Error& error) {
   if (error.code != ErrorCode::kNotFound) return ReadFailure(error, Side::kSource);
-  return tl::unexpected(Failure{Outcome::kSourceUnlisted, error.message});
+  return std::unexpected(Failure{Outcome::kSourceUnlisted, error.message});
 }
 
 }  // namespace almanac::supervisor::copies

@@ -14,7 +14,7 @@
 namespace almanac::supervisor::copies {
 namespace {
 
-tl::unexpected<Error> ProbeFailure(const std::string& node, std::string_view what, ShardId shard) {
+std::unexpected<Error> ProbeFailure(const std::string& node, std::string_view what, ShardId shard) {
   return Fail(ErrorCode::kUnavailable, "data node " + node + " " + std::string(what) + " shard " +
                                            std::to_string(shard.value()));
 }

@@ -24,7 +24,7 @@ std::optional<std::uint64_t> CountFlushedValues(FileStreams& streams, const Know
   const auto count_key = [&count](FileCursor& cursor) -> Status {
     while (cursor.has_values()) {
       const Result<ValueSlice> slice = cursor.Take(cursor.step_end());
-      if (!slice) return tl::unexpected(slice.error());
+      if (!slice) return std::unexpected(slice.error());
       count += slice->end - slice->at;
     }
     return {};

@@ -16,7 +16,7 @@ namespace {
 Attempt<> WriteKey(FileCursor& cursor, ValueWriter& writer, const Clock& clock, Deadline deadline) {
   Attempt<> step;
   while (step && cursor.has_values()) {
-    if (clock.Now() > deadline) return tl::unexpected(Failure{Outcome::kOutrun, ""});
+    if (clock.Now() > deadline) return std::unexpected(Failure{Outcome::kOutrun, ""});
     Result<ValueSlice> slice = cursor.Take(cursor.step_end());
     if (!slice) return ReadFailure(slice.error(), Side::kSource);
     if (!slice->empty()) step = writer.Begin(cursor.name().key, cursor.name().type);
@@ -41,10 +41,10 @@ Attempt<bool> WriteTail(const Operation& operation, const Pair& pair, Delivery& 
     });
   });
   if (!written && written.error().outcome == Outcome::kOutrun) return false;
-  if (!written) return tl::unexpected(written.error());
+  if (!written) return std::unexpected(written.error());
   const bool is_compacted = !visited && source.streams().TakeFileGoneFlag();
   if (!visited && !is_compacted) return FirstReadFailure(visited.error());
-  if (written = writer.Flush(); !written) return tl::unexpected(written.error());
+  if (written = writer.Flush(); !written) return std::unexpected(written.error());
   delivery.tail_values += writer.written();
   const std::optional<TailMark> next = visited.value_or(std::nullopt);
   if (!next) return false;

@@ -28,13 +28,13 @@ bool FillsWrite(const Operation& operation, std::size_t points, std::size_t byte
   return points >= points_max || bytes >= bytes_max;
 }
 
-tl::unexpected<Failure> WriteFailure(const Error& error) {
+std::unexpected<Failure> WriteFailure(const Error& error) {
   Outcome outcome = Outcome::kRetry;
   if (error.code == ErrorCode::kClosed) outcome = Outcome::kStopped;
   if (error.code == ErrorCode::kInvalid) outcome = Outcome::kRefused;
   if (error.code == ErrorCode::kExhausted) outcome = Outcome::kNeedsUpload;
   if (error.code == ErrorCode::kPrecondition) outcome = Outcome::kNoSpace;
-  return tl::unexpected(Failure{outcome, error.message});
+  return std::unexpected(Failure{outcome, error.message});
 }
 
 Status NameCheck::Check(std::string_view key) {
@@ -45,9 +45,9 @@ Status NameCheck::Check(std::string_view key) {
   // The files cannot tell whether the second separator is part of the field's name.
   const auto is_field =
       operation_.client.TypeOfField(source_, operation_.shard.id, field.first, field.second)
-          .map([](const auto& type) { return type.has_value(); });
+          .transform([](const auto& type) { return type.has_value(); });
   const bool is_unanswered = !is_field && is_field.error().code == ErrorCode::kInternal;
-  if (!is_field && !is_unanswered) return tl::unexpected(is_field.error());
+  if (!is_field && !is_unanswered) return std::unexpected(is_field.error());
   if (!is_field.value_or(false)) {
     return Fail(ErrorCode::kInvalid,
                 datanode::DescribeKey(key) +
@@ -93,7 +93,7 @@ Attempt<> ValueWriter::Flush() {
   if (count == 0) return {};
   if (const auto& why_not = operation_.progress.why_not_write) {
     if (std::string why = why_not(); !why.empty()) {
-      return tl::unexpected(Failure{Outcome::kRetry, std::move(why)});
+      return std::unexpected(Failure{Outcome::kRetry, std::move(why)});
     }
   }
   operation_.task.small_uploads.erase(destination_);

@@ -79,6 +79,6 @@ class ValueWriter {
                               std::size_t bytes_max = kWriteBytes);
 
 /// The outcome for an error of datanode::Client::WriteShard or CreateShard.
-[[nodiscard]] tl::unexpected<Failure> WriteFailure(const Error& error);
+[[nodiscard]] std::unexpected<Failure> WriteFailure(const Error& error);
 
 }  // namespace almanac::supervisor::copies

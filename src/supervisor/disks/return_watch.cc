@@ -37,9 +37,9 @@ Result<bool> HasFileFrom(const datanode::Client& client, const std::string& addr
                                                      .proves_flush = false,
                                                      .flush_patience = Duration::zero(),
                                                      .confirms_end = false});
-    if (!stream) return tl::unexpected(stream.error());
+    if (!stream) return std::unexpected(stream.error());
     const auto next = (*stream)->Next();
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     const std::optional<datanode::ShardFile>& file = *next;
     if (!file) return Fail(ErrorCode::kUnavailable, "the node has sent no file");
     return *file;
@@ -47,14 +47,14 @@ Result<bool> HasFileFrom(const datanode::Client& client, const std::string& addr
   // A stream rounds its times to seconds, but selects its files exactly.
   constexpr std::int64_t kRounding = 500'000'000;
   const auto first = first_after(0);
-  if (!first) return tl::unexpected(first.error());
+  if (!first) return std::unexpected(first.error());
   if (first->modified_ns <= time.unix_nanos - kRounding) return true;
   if (first->modified_ns - kRounding > time.unix_nanos) return false;
   const auto newer = first_after(time.unix_nanos);
-  if (!newer) return tl::unexpected(newer.error());
+  if (!newer) return std::unexpected(newer.error());
   if (newer->name == first->name) return false;
   // A compaction between the two streams would also change the first name.
-  return first_after(0).map([&](const auto& again) { return again.name == first->name; });
+  return first_after(0).transform([&](const auto& again) { return again.name == first->name; });
 }
 
 }  // namespace
@@ -172,7 +172,7 @@ Status ReturnWatch::Examine(const DataNodeReport& node, const Process& process,
                                         &ListedCopy::shard);
   if (marker == node.listing->markers.end() || !marker->has_points()) return {};
   return env_.calls.measure_marker(node.node.tcp_address, found->recorded)
-      .map([&](std::uint64_t file_bytes) {
+      .transform([&](std::uint64_t file_bytes) {
         if (marker->bytes == file_bytes) found->kind = DiskKind::kLostLog;
       });
 }
@@ -342,7 +342,7 @@ Status ReturnWatch::Mark(const DataNodeReport& node, const DiskFinding& found, P
   }
   const auto recorded = env_.store.Execute(
       model::RecordDisk{node.node.id, found.recorded, process.epoch, found.kind, found.shown});
-  if (!recorded) return tl::unexpected(recorded.error());
+  if (!recorded) return std::unexpected(recorded.error());
   process.epoch = 0;
   process.is_marked = process.has_shown_marker = true;
   return {};

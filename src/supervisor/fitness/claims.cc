@@ -48,7 +48,7 @@ std::vector<std::uint64_t> RestoresLoadingNode(const model::Cluster& cluster, No
     bool needs_node = false;
     model::ForEachRestoredShard(
         restore.plan->databases, [&](const auto&, const auto&, const model::RestoredShard& shard) {
-          needs_node = needs_node || std::ranges::count(shard.owners, node) > 0;
+          needs_node = needs_node || std::ranges::contains(shard.owners, node);
         });
     if (needs_node) ids.push_back(restore.id);
   }

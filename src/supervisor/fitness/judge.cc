@@ -61,7 +61,7 @@ bool LacksMarker(const model::Cluster& cluster, const DataNodeReport& node) {
 }
 
 bool NamesNode(const std::vector<model::IncompleteCopy>& copies, NodeId node) {
-  return std::ranges::count(copies, node, &model::IncompleteCopy::node) > 0;
+  return std::ranges::contains(copies, node, &model::IncompleteCopy::node);
 }
 
 /// No comparison knows which replica is right, so a conflict concerns all of them. A displaced copy
@@ -133,7 +133,7 @@ bool Judge::HasNewerAbsence(NodeId id) const {
 }
 
 const model::Absence& Judge::BindingAbsence(NodeId id) const {
-  const bool awaits_commit = std::ranges::count(census().absences, id, &model::Absence::node) > 0;
+  const bool awaits_commit = std::ranges::contains(census().absences, id, &model::Absence::node);
   return AbsenceIn(cluster(), awaits_commit || HasNewerAbsence(id) ? id : NodeId());
 }
 

@@ -199,7 +199,7 @@ std::optional<Condition> FindBarringCondition(Conditions conditions, Purpose pur
 std::string Describe(Condition condition, std::string_view address) {
   const Row& row = RowOf(condition);
   std::string text = std::string(address) + " " + std::string(row.phrase);
-  if (row.phrase.find(row.name) == std::string_view::npos) {
+  if (!row.phrase.contains(row.name)) {
     text += " (" + std::string(row.name) + ")";
   }
   return text;

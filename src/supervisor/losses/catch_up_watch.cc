@@ -353,7 +353,7 @@ class CatchUpWatch::Review {
   /// Whether the committed record is left as it is, because it also covers the next absence.
   [[nodiscard]] bool IsFlapping() const {
     const auto is_named = [&](const model::Debt& debt) {
-      return std::ranges::count(committed_.debts, debt.sender, &model::Debt::sender) > 0;
+      return std::ranges::contains(committed_.debts, debt.sender, &model::Debt::sender);
     };
     return account_.flaps >= kFlapsRecorded && committed_.is_away() &&
            (record_.is_away() || report_.taken_at - account_.returned_at < kSteadyAfter) &&

@@ -160,8 +160,7 @@ class ClusterReview {
     for (const model::ShardOwner& owner : shard.owners) {
       const auto node = nodes_.find(owner.node_id);
       // SetData can name an owner twice.
-      if (node == nodes_.end() ||
-          std::ranges::count(copies, &node->second, &ReviewedCopy::node) > 0)
+      if (node == nodes_.end() || std::ranges::contains(copies, &node->second, &ReviewedCopy::node))
         continue;
       copies.push_back({&node->second, WithOwnChanges(StateOfCopy(record, shard.id, node->first))});
     }

@@ -51,7 +51,7 @@ void LossInference::FindWhatIsOwed(CensusReport* draft, CatchUpWatch* watch) {
   }
   watch->Fill(draft, sightings_);
   for (const DataNodeReport& node : draft->nodes) {
-    if (std::ranges::count(draft->absences, node.node.id, &model::Absence::node) == 0) {
+    if (!std::ranges::contains(draft->absences, node.node.id, &model::Absence::node)) {
       sightings_.NoteRecorded(node.node.id);
     }
   }

@@ -142,8 +142,8 @@ class LossRules {
         if (!ConcernsEarlierPoints(doubt.cause) || (is_suspicion && !has_begun_empty)) continue;
         is_gone = true;
         is_certain = is_certain || !is_suspicion;
-        is_new = is_new || std::ranges::count(copy.committed.doubts, doubt.seen_at,
-                                              &model::Doubt::seen_at) == 0;
+        is_new = is_new || !std::ranges::contains(copy.committed.doubts, doubt.seen_at,
+                                                  &model::Doubt::seen_at);
       }
       return is_gone && copy.node.listing != nullptr;
     });

@@ -207,8 +207,8 @@ class ShardRules {
 
   [[nodiscard]] bool IsFoundIncomplete(const SeenCopy& copy, const Doubt& doubt) const {
     return WasComparedAfter(doubt) &&
-           std::ranges::count(proofs_.verdict->incomplete, copy.state.node,
-                              &model::IncompleteCopy::node) > 0;
+           std::ranges::contains(proofs_.verdict->incomplete, copy.state.node,
+                                 &model::IncompleteCopy::node);
   }
 
   // A shard's only copy cannot be compared. The entry that commits its doubt also records the loss.

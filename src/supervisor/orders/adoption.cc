@@ -163,7 +163,7 @@ Adopter::Survey Adopter::TakeSurvey(const std::vector<model::Node>& running) con
     survey.busy.insert(shard);
   }
   for (const model::Node& node : running) {
-    if (std::ranges::count(survey.cluster->public_state().data_nodes->nodes, node) == 0) continue;
+    if (!std::ranges::contains(survey.cluster->public_state().data_nodes->nodes, node)) continue;
     const auto listing = env_.nodes.List(node.tcp_address, datanode::kNow, env_.stop);
     if (listing) survey.listings.emplace(node.id, *listing->value);
   }

@@ -61,7 +61,7 @@ std::string ShardMoves::WhyStalled(const model::ShardJob& job) const {
   }
   const auto report = env_.census.report();
   for (const DataNodeReport& node : report->nodes) {
-    const bool is_needed = std::ranges::find(job.absent, node.node.id) == job.absent.end();
+    const bool is_needed = !std::ranges::contains(job.absent, node.node.id);
     const bool is_down = node.state == DataNodeState::kDown;
     // To a follower, a node that receives a long upload looks hung.
     const bool is_hung = node.is_hung && consensus->leadership().is_serving;
@@ -81,7 +81,7 @@ Result<model::ShardJob> ShardMoves::RunJob(model::StartJob start, const model::O
   if (!started && started.error().code == ErrorCode::kRejected) {
     return Fail(ErrorCode::kPrecondition, started.error().message);
   }
-  if (!started) return tl::unexpected(started.error());
+  if (!started) return std::unexpected(started.error());
   const model::JobId id(started->outcome.value);
   const std::string number = std::to_string(id.value());
   const auto unfinished = [&](const std::string& why) {
@@ -97,7 +97,7 @@ Result<model::ShardJob> ShardMoves::RunJob(model::StartJob start, const model::O
     if (job == nullptr) return unfinished("is no longer known to this server");
     if (model::HasEnded(job->state)) {
       if (Status succeeded = CheckSucceeded(*job); !succeeded) {
-        return tl::unexpected(std::move(succeeded.error()));
+        return std::unexpected(std::move(succeeded.error()));
       }
       return *job;
     }

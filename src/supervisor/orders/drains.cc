@@ -28,10 +28,10 @@ Result<PlannedJob> JobStarter::BeginDrain(const ShardOrder& order) {
   auto planned = plan();
   if (!planned || planned->leaves_node_in_use || order.is_dry_run) return planned;
   // Plan again after the mark, so that the node gets no new shard group that the plan misses.
-  if (const auto marked = mark(true); !marked) return tl::unexpected(marked.error());
+  if (const auto marked = mark(true); !marked) return std::unexpected(marked.error());
   planned = plan();
   if (planned && planned->leaves_node_in_use) {
-    if (const auto unmarked = mark(false); !unmarked) return tl::unexpected(unmarked.error());
+    if (const auto unmarked = mark(false); !unmarked) return std::unexpected(unmarked.error());
   }
   return planned;
 }

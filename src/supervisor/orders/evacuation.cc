@@ -134,11 +134,11 @@ struct ShardMoves::NodeSurvey {
 
 Result<ShardMoves::NodeSurvey> ShardMoves::Survey(const model::Node& node) {
   auto report = TakeSettledCensus(env_.census, env_.store, env_.clock, kAwaitedByRemoval);
-  if (!report) return tl::unexpected(report.error());
+  if (!report) return std::unexpected(report.error());
   const auto listed = ListNow(node.tcp_address);
   const DataNodeReport* seen = (*report)->Find(node.id);
   if (seen == nullptr) return Fail(ErrorCode::kNotFound, "node not found: " + node.tcp_address);
-  if (!listed && seen->state != DataNodeState::kDown) return tl::unexpected(listed.error());
+  if (!listed && seen->state != DataNodeState::kDown) return std::unexpected(listed.error());
   NodeSurvey survey;
   survey.report = std::move(*report);
   if (!listed) survey.unreachable = listed.error();
@@ -154,7 +154,7 @@ Result<std::string> ShardMoves::CheckHandoff(const model::Node& node,
   for (const model::Node& sender : asked) {
     const datanode::NodeAddresses addresses{sender.tcp_address, sender.http_address};
     const auto read = env_.nodes.Read(addresses, datanode::kNow, env_.stop);
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
     const datanode::HandoffQueues& found = read->value->handoff;
     if (found.state != datanode::HandoffQueues::State::kListed) {
       why_unknown = "the hinted handoff queues of " + sender.tcp_address + " are unknown (" +
@@ -241,7 +241,7 @@ Status ShardMoves::KeepGroupsAlive(const model::Node& node, const NodeSurvey& su
   for (const ShardId shard : survey.holdings.in_ending_groups) {
     const auto owned = store::ExecuteAndWait(env_.store, env_.clock,
                                              model::CopyShardOwner{shard, heir->node.id}, origin);
-    if (!owned) return tl::unexpected(owned.error());
+    if (!owned) return std::unexpected(owned.error());
   }
   return {};
 }
@@ -252,10 +252,10 @@ Result<Evacuation> ShardMoves::Evacuate(const model::Node& node, const model::Or
   int looks = 0;
   for (int jobs = 0; jobs <= kEvacuationJobsMax;) {
     auto survey = Survey(node);
-    if (!survey) return tl::unexpected(survey.error());
+    if (!survey) return std::unexpected(survey.error());
     // A former leader must not refuse or proceed by stale metadata.
     if (Status leads = store::AwaitBarrier(env_.store, env_.clock); !leads) {
-      return tl::unexpected(leads.error());
+      return std::unexpected(leads.error());
     }
     if (!survey->report->shards->ownerless_files.empty() && looks++ < kAdoptionLooksMax &&
         Pause(kBetweenAdoptionLooks)) {
@@ -264,11 +264,11 @@ Result<Evacuation> ShardMoves::Evacuate(const model::Node& node, const model::Or
     std::vector<model::ShardTask>& tasks = survey->holdings.tasks;
     std::erase_if(tasks, [&](const auto& task) { return out.left_in_place.contains(task.shard); });
     if (Status may = CheckEvacuation(node, env_.handoff_patience, &*survey); !may) {
-      return tl::unexpected(may.error());
+      return std::unexpected(may.error());
     }
     if (tasks.empty()) {
       if (Status kept = KeepGroupsAlive(node, *survey, origin); !kept) {
-        return tl::unexpected(kept.error());
+        return std::unexpected(kept.error());
       }
       out.left_in_place.insert(survey->holdings.strays.begin(), survey->holdings.strays.end());
       out.unreachable = survey->unreachable;
@@ -315,7 +315,7 @@ Result<Completion> ShardMoves::AdoptSpareCopies(const model::Node& node,
     return Completion{};
   }
   const auto report = env_.census.Refresh();
-  if (!report) return tl::unexpected(report.error());
+  if (!report) return std::unexpected(report.error());
   std::vector<ShardId> adopted;
   for (const auto& [shard, holder] : FindSpareCopies(**report, node)) {
     // A copy that no job recorded may be another cluster's shard with the same id, so check it.
@@ -329,7 +329,7 @@ Result<Completion> ShardMoves::AdoptSpareCopies(const model::Node& node,
     }
     const auto owned =
         store::ExecuteAndWait(env_.store, env_.clock, model::CopyShardOwner{shard, holder}, origin);
-    if (!owned) return tl::unexpected(owned.error());
+    if (!owned) return std::unexpected(owned.error());
     adopted.push_back(shard);
   }
   if (adopted.empty()) return Completion{};
@@ -339,7 +339,7 @@ Result<Completion> ShardMoves::AdoptSpareCopies(const model::Node& node,
 
 Result<std::string> ShardMoves::CheckDeparted(const model::Node& node,
                                               const Evacuation& evacuation) {
-  if (evacuation.unreachable) return tl::unexpected(*evacuation.unreachable);
+  if (evacuation.unreachable) return std::unexpected(*evacuation.unreachable);
   const auto view = env_.store.view();
   const model::Cluster& cluster = *view->cluster;
   if (evacuation.expects_first_writes ||
@@ -347,7 +347,7 @@ Result<std::string> ShardMoves::CheckDeparted(const model::Node& node,
     (void)Pause(env_.grace);
   }
   const auto listed = ListNow(node.tcp_address);
-  if (!listed) return tl::unexpected(listed.error());
+  if (!listed) return std::unexpected(listed.error());
   std::vector<ShardId> written;
   for (const auto& [shard, held] : *listed) {
     const auto found = model::FindShard(cluster, shard);
@@ -383,7 +383,7 @@ Result<Preview> ShardMoves::PreviewEvacuation(const std::string& address, Force 
   }
   auto survey = Survey(*node);
   if (!survey) {
-    if (survey.error().code == ErrorCode::kClosed) return tl::unexpected(survey.error());
+    if (survey.error().code == ErrorCode::kClosed) return std::unexpected(survey.error());
     preview.refusal = "cannot examine " + address + ": " + survey.error().message;
     return preview;
   }
@@ -399,7 +399,7 @@ Result<Preview> ShardMoves::PreviewEvacuation(const std::string& address, Force 
   preview.has_delivered = preview.has_delivered || survey->report->shards->total == 0;
   if (force == Force::kYes) return preview;
   const Status may = CheckEvacuation(*node, Duration::zero(), &*survey);
-  if (!may && may.error().code == ErrorCode::kNotLeader) return tl::unexpected(may.error());
+  if (!may && may.error().code == ErrorCode::kNotLeader) return std::unexpected(may.error());
   if (!may) preview.refusal = may.error().message;
   preview.merged = survey->holdings.tasks.size();
   preview.keeps_files_because =

@@ -95,7 +95,7 @@ class Surveyor {
     for (const fitness::JudgedCopy& copy : shard.copies) {
       if (IsFit(copy.conditions, fitness::Purpose::kStandIn)) return false;
       const auto others = copy.conditions.Without({kCatchingUp, kOverdue, kBehind, kQueued});
-      const bool is_owed = std::ranges::count(copy.node->silent_senders, node_.tcp_address) > 0;
+      const bool is_owed = std::ranges::contains(copy.node->silent_senders, node_.tcp_address);
       is_awaited = is_awaited || (is_owed && IsFit(others, fitness::Purpose::kStandIn));
     }
     return is_awaited && HasPoints(shard);
@@ -105,7 +105,7 @@ class Surveyor {
     return std::ranges::any_of(shard.owners.list(), [&](const model::ShardOwner& owner) {
       const DataNodeReport* node = judge_.census().Find(owner.node_id);
       return node != nullptr && node->behind.contains(shard.id) &&
-             std::ranges::count(node->silent_senders, node_.tcp_address) > 0;
+             std::ranges::contains(node->silent_senders, node_.tcp_address);
     });
   }
 

@@ -233,7 +233,7 @@ std::vector<NodeId> AbsentNodes(const ShardOrder& order,
     if (!node.is_up()) down.push_back(node.id);
   }
   const bool drains_down_node =
-      order.kind == OrderKind::kDrain && std::ranges::find(down, order.nodes.at(0)) != down.end();
+      order.kind == OrderKind::kDrain && std::ranges::contains(down, order.nodes.at(0));
   if (order.kind != OrderKind::kHeal && !drains_down_node) down.clear();
   return down;
 }
@@ -322,7 +322,7 @@ void JobStarter::Submit(ShardOrder order, std::function<void(Result<PlannedJob>)
 
 Result<PlannedJob> JobStarter::Run(const ShardOrder& order) {
   Status ready = store::AwaitBarrier(env_.store, env_.clock);
-  if (!ready) return tl::unexpected(ready.error());
+  if (!ready) return std::unexpected(ready.error());
   const auto cluster = env_.store.view()->cluster;
   const model::ShardJob* earlier = FindRequested(*cluster, order);
   if (earlier != nullptr && earlier->description != DescriptionOf(order)) {
@@ -331,7 +331,7 @@ Result<PlannedJob> JobStarter::Run(const ShardOrder& order) {
                                               earlier->description + ")");
   }
   if (earlier == nullptr && order.kind == OrderKind::kRebalance) ready = CheckNoRebalance(*cluster);
-  if (!ready) return tl::unexpected(ready.error());
+  if (!ready) return std::unexpected(ready.error());
   const bool begins_drain = earlier == nullptr && order.kind == OrderKind::kDrain &&
                             !model::PlacementOf(*cluster).MarksOf(order.nodes.at(0)).is_draining;
   auto planned = begins_drain ? BeginDrain(order)
@@ -344,13 +344,13 @@ Result<PlannedJob> JobStarter::Run(const ShardOrder& order) {
         order.kind == OrderKind::kHeal || !AbsentNodes(order, planned->nodes).empty();
     const auto warnings = CheckReachability(env_.connection_probe, *env_.store.view()->cluster,
                                             *env_.census.report(), planned->tasks, restores);
-    if (!warnings) return tl::unexpected(warnings.error());
+    if (!warnings) return std::unexpected(warnings.error());
     planned->plan.warnings.insert(planned->plan.warnings.end(), warnings->begin(), warnings->end());
   }
   if (planned && !planned->homes.databases.empty() && !order.is_dry_run) {
     // These databases have no DatabaseMove, so new shard groups go to their new homes at once.
     const auto set = store::ExecuteAndWait(env_.store, env_.clock, planned->homes, order.origin);
-    if (!set) return tl::unexpected(set.error());
+    if (!set) return std::unexpected(set.error());
   }
   if (planned && planned->tasks.empty() && order.kind == OrderKind::kDrain) {
     // A repeated drain that finds nothing new to move returns the node's running drain job.
@@ -373,7 +373,7 @@ Result<PlannedJob> JobStarter::Run(const ShardOrder& order) {
   }
   if (!planned || planned->job || planned->tasks.empty() || order.is_dry_run) return planned;
   if (const Status started = Start(order, &*planned); !started) {
-    return tl::unexpected(started.error());
+    return std::unexpected(started.error());
   }
   return planned;
 }
@@ -388,7 +388,7 @@ Result<PlannedJob> JobStarter::MakeHealPlan(const ShardOrder& order) {
     for (; sent < cancels.size() && env_.clock.Now() < deadline; ++sent) {
       const auto done = store::ExecuteAndWait(env_.store, env_.clock, cancels[sent], order.origin);
       // Rejected: the task has ended meanwhile.
-      if (!done && done.error().code != ErrorCode::kRejected) return tl::unexpected(done.error());
+      if (!done && done.error().code != ErrorCode::kRejected) return std::unexpected(done.error());
     }
     cancels.resize(sent);
     log::Warn("Cancelled shard tasks that wait for a down node, to heal their shards",
@@ -410,7 +410,7 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
                                         bool ignores_stalled_jobs) {
   const auto census =
       TakeSettledCensus(env_.census, env_.store, env_.clock, fitness::kDiskContentsUnknown);
-  if (!census) return tl::unexpected(census.error());
+  if (!census) return std::unexpected(census.error());
   auto cluster = env_.store.view()->cluster;
   const WallTime now = env_.clock.WallNow();
   placement::Layout layout =
@@ -427,7 +427,7 @@ Result<PlannedJob> PlanJob(const ShardOrder& order, std::shared_ptr<const model:
                            const CensusReport& census, WallTime now, placement::Layout layout,
                            const model::ShardJob* earlier) {
   auto plan = order.is_for_strays() ? placement::Plan() : PlanOrder(order, *cluster, now, &layout);
-  if (!plan) return tl::unexpected(plan.error());
+  if (!plan) return std::unexpected(plan.error());
   if (order.kind == OrderKind::kMove) RefuseMoveOfLostShard(*cluster, census, &*plan);
   if (order.kind == OrderKind::kDrain) RefuseArrivingShards(*cluster, order.nodes.at(0), &*plan);
   PlannedJob planned{std::move(cluster), std::move(layout.nodes), std::move(*plan)};
@@ -444,7 +444,7 @@ Result<PlannedJob> PlanJob(const ShardOrder& order, std::shared_ptr<const model:
     return planned;
   }
   if (order.is_for_strays())
-    return PlanStrays(order, census, &planned).map([&] { return planned; });
+    return PlanStrays(order, census, &planned).transform([&] { return planned; });
   WarnOfNodes(census, &planned);
   const std::size_t count = std::min(moves.size(), model::kTasksPerJobMax);
   planned.omitted = moves.size() - count;
@@ -479,7 +479,7 @@ model::Command StartCommandOf(const ShardOrder& order, const PlannedJob& planned
                               .moves = planned.moves,
                               .disks_as_of = model::DisksAsOf(*planned.cluster)};
   const bool refills =
-      std::ranges::count(start.tasks, model::TaskKind::kRefill, &model::ShardTask::kind) > 0;
+      std::ranges::contains(start.tasks, model::TaskKind::kRefill, &model::ShardTask::kind);
   return refills ? model::Command(model::SettleCopies{start}) : model::Command(start);
 }
 
@@ -490,7 +490,7 @@ Status JobStarter::Start(const ShardOrder& order, PlannedJob* planned) {
   }
   const auto started =
       store::ExecuteAndWait(env_.store, env_.clock, StartCommandOf(order, *planned), order.origin);
-  if (!started) return tl::unexpected(started.error());
+  if (!started) return std::unexpected(started.error());
   planned->job = model::JobId(started->outcome.value);
   env_.driver.Tick();
   return {};

@@ -85,7 +85,7 @@ void WarnOfLosses(const CensusReport& census, PlannedJob* planned) {
 void WarnOfNodesInMaintenance(PlannedJob* planned) {
   for (const placement::Node& node : planned->nodes) {
     if (!node.conditions.Has(fitness::Condition::kMaintenance) ||
-        std::ranges::count(planned->tasks, node.id, &model::ShardTask::replaced) == 0) {
+        !std::ranges::contains(planned->tasks, node.id, &model::ShardTask::replaced)) {
       continue;
     }
     planned->plan.warnings.push_back(

@@ -22,7 +22,7 @@ bool IsHealRunning(const model::Cluster& cluster, const std::vector<NodeId>& los
   return std::ranges::any_of(model::JobsOf(cluster).jobs, [&](const auto& job) {
     return job->kind == model::JobKind::kHeal && !model::HasEnded(job->state) &&
            std::ranges::all_of(
-               lost, [&](NodeId node) { return std::ranges::count(job->absent, node) > 0; });
+               lost, [&](NodeId node) { return std::ranges::contains(job->absent, node); });
   });
 }
 

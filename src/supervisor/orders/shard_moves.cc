@@ -26,7 +26,7 @@ std::string ShardName(ShardId shard) { return "shard " + std::to_string(shard.va
 constexpr std::string_view kUnlistedCopy =
     "the node does not list it, so it was never written or failed to open";
 
-tl::unexpected<Error> NotCopied(const copies::Pair& pair, const std::string& why) {
+std::unexpected<Error> NotCopied(const copies::Pair& pair, const std::string& why) {
   return Fail(ErrorCode::kRejected,
               "cannot copy " + ShardName(pair.shard.id) + " from " + pair.source + ": " + why);
 }
@@ -61,7 +61,7 @@ Holdings SurveyOneCopy(const CensusReport& report, const model::Node& node, Shar
 /// Errors of this server are passed on; the others are what the command would report.
 Result<Preview> PreviewOf(const Error& error, Preview preview) {
   if (error.code == ErrorCode::kNotLeader || error.code == ErrorCode::kClosed) {
-    return tl::unexpected(error);
+    return std::unexpected(error);
   }
   preview.refusal = error.message;
   return preview;
@@ -80,7 +80,7 @@ struct ShardMoves::CopyPlan {
 };
 
 Result<datanode::HeldShards> ShardMoves::ListNow(const std::string& address) {
-  return env_.nodes.List(address, datanode::kNow, env_.stop).map([](const auto& seen) {
+  return env_.nodes.List(address, datanode::kNow, env_.stop).transform([](const auto& seen) {
     return *seen.value;
   });
 }
@@ -89,11 +89,11 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
                                                   ShardId shard) {
   const auto view = env_.store.view();
   const auto source = NodeAt(*view->cluster, from);
-  if (!source) return tl::unexpected(source.error());
+  if (!source) return std::unexpected(source.error());
   const auto destination = NodeAt(*view->cluster, to);
-  if (!destination) return tl::unexpected(destination.error());
+  if (!destination) return std::unexpected(destination.error());
   const auto found = FindIdleShard(*view->cluster, shard);
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   if (!found->owners->Contains(source->id)) {
     return Fail(ErrorCode::kPrecondition, from + " does not own " + ShardName(shard));
   }
@@ -104,7 +104,7 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
   plan.is_destination_owner = found->owners->Contains(destination->id);
   for (const auto& [address, held] : {std::pair(to, &plan.existing), {from, &plan.original}}) {
     const auto listed = ListNow(address);
-    if (!listed) return tl::unexpected(listed.error());
+    if (!listed) return std::unexpected(listed.error());
     if (listed->contains(shard)) *held = listed->at(shard);
   }
   // Without a copy on the source, the destination can still become an owner with its own points.
@@ -115,7 +115,7 @@ Result<ShardMoves::CopyPlan> ShardMoves::PlanCopy(const std::string& from, const
   if (!plan.is_destination_owner) {
     const auto report =
         TakeSettledCensus(env_.census, env_.store, env_.clock, fitness::kDiskContentsUnknown);
-    if (!report) return tl::unexpected(report.error());
+    if (!report) return std::unexpected(report.error());
     // The rules of a move: the reference's way to move a shard begins with this copy.
     placement::Layout layout =
         placement::LayoutOf(*view->cluster, **report, env_.clock.WallNow(),
@@ -147,14 +147,14 @@ Result<Completion> ShardMoves::Copy(const std::string& from, const std::string& 
                                     const model::Origin& origin) {
   // The request may have waited for a worker for hours.
   if (Status leads = store::AwaitBarrier(env_.store, env_.clock); !leads) {
-    return tl::unexpected(leads.error());
+    return std::unexpected(leads.error());
   }
   const auto plan = PlanCopy(from, to, shard);
-  if (!plan) return tl::unexpected(plan.error());
+  if (!plan) return std::unexpected(plan.error());
   if (!plan->is_job) return CopyWithoutJob(*plan, origin);
   // PlanCopy() has just refreshed it for a new owner.
   const auto report = plan->is_destination_owner ? env_.census.Refresh() : env_.census.report();
-  if (!report) return tl::unexpected(report.error());
+  if (!report) return std::unexpected(report.error());
   model::ShardTask task{.shard = shard, .kind = model::TaskKind::kRepair};
   task.bytes = plan->original.value_or(datanode::HeldShard{}).size_bytes;
   if (!plan->is_destination_owner) {
@@ -170,7 +170,7 @@ Result<Completion> ShardMoves::Copy(const std::string& from, const std::string& 
   std::erase_if(start.absent,
                 [&](NodeId id) { return id == plan->source || id == plan->destination; });
   const auto job = RunJob(std::move(start), origin);
-  if (!job) return tl::unexpected(job.error());
+  if (!job) return std::unexpected(job.error());
   const model::ShardTask& done = *job->tasks.at(0);
   if (done.result == model::TaskResult::kShardGone) {
     return Fail(ErrorCode::kRejected, ShardName(shard) + " expired or was dropped during the copy");
@@ -231,7 +231,7 @@ Result<Completion> ShardMoves::CopyWithoutJob(const CopyPlan& plan, const model:
     if (merged.outcome != copies::Outcome::kDone) return NotCopied(pair, merged.reason);
   }
   if (Status leads = store::AwaitBarrier(env_.store, env_.clock); !leads) {
-    return tl::unexpected(leads.error());
+    return std::unexpected(leads.error());
   }
   const auto destination = NodeAt(*env_.store.view()->cluster, pair.destination);
   if (!destination || destination->id != plan.destination) {
@@ -239,7 +239,7 @@ Result<Completion> ShardMoves::CopyWithoutJob(const CopyPlan& plan, const model:
   }
   const auto owned = store::ExecuteAndWait(env_.store, env_.clock,
                                            model::CopyShardOwner{shard, plan.destination}, origin);
-  if (!owned) return tl::unexpected(owned.error());
+  if (!owned) return std::unexpected(owned.error());
   if (!plan.original)
     return Completion{"nothing was merged from " + pair.source + ": " + std::string(kUnlistedCopy)};
   (void)Pause(env_.grace);
@@ -263,7 +263,7 @@ Result<std::optional<model::ShardTask>> ShardMoves::PlanRemoval(const model::Nod
                                                                 ShardId shard, Force force) {
   const auto view = env_.store.view();
   const auto before = FindIdleShard(*view->cluster, shard);
-  if (!before) return tl::unexpected(before.error());
+  if (!before) return std::unexpected(before.error());
   if (force == Force::kYes || !IsKept(*before->database, *before->group)) {
     // A hung node would accept the deletion, and then not respond to it.
     const auto last = env_.census.report();
@@ -274,18 +274,18 @@ Result<std::optional<model::ShardTask>> ShardMoves::PlanRemoval(const model::Nod
     return std::optional<model::ShardTask>();
   }
   const auto report = TakeSettledCensus(env_.census, env_.store, env_.clock, kAwaitedByRemoval);
-  if (!report) return tl::unexpected(report.error());
+  if (!report) return std::unexpected(report.error());
   const auto listed = ListNow(node.tcp_address);
-  if (!listed) return tl::unexpected(listed.error());
+  if (!listed) return std::unexpected(listed.error());
   const auto found = FindIdleShard(*(*report)->cluster, shard);
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   const bool is_owner = found->owners->Contains(node.id);
   if (!is_owner && !listed->contains(shard)) {
     return Fail(ErrorCode::kRejected, std::string(datanode::kShardNotFoundText));
   }
   const std::string refusal = SurveyOneCopy(**report, node, shard).refusal;
   if (!refusal.empty()) return Fail(ErrorCode::kPrecondition, refusal);
-  if (const Status can = CheckCanRetire(**report); !can) return tl::unexpected(can.error());
+  if (const Status can = CheckCanRetire(**report); !can) return std::unexpected(can.error());
   model::ShardTask task = RemovalTask(node, shard, is_owner, *listed);
   task.reason = kRemovalRequested;
   return std::optional(std::move(task));
@@ -294,20 +294,20 @@ Result<std::optional<model::ShardTask>> ShardMoves::PlanRemoval(const model::Nod
 Result<Completion> ShardMoves::Remove(const std::string& from, ShardId shard, Force force,
                                       const model::Origin& origin) {
   if (Status leads = store::AwaitBarrier(env_.store, env_.clock); !leads) {
-    return tl::unexpected(leads.error());
+    return std::unexpected(leads.error());
   }
   const auto node = NodeAt(*env_.store.view()->cluster, from);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   const auto planned = PlanRemoval(*node, shard, force);
-  if (!planned) return tl::unexpected(planned.error());
+  if (!planned) return std::unexpected(planned.error());
   const std::optional<model::ShardTask>& task = *planned;
-  if (!task) return DeleteCopy(*node, shard, origin).map([] { return Completion{}; });
+  if (!task) return DeleteCopy(*node, shard, origin).transform([] { return Completion{}; });
   const auto job = RunJob({.kind = model::JobKind::kRemove,
                            .description = "remove " + ShardName(shard) + " from " + from,
                            .tasks = {*task},
                            .disks_as_of = model::DisksAsOf(*env_.census.report()->cluster)},
                           origin);
-  if (!job) return tl::unexpected(job.error());
+  if (!job) return std::unexpected(job.error());
   const model::ShardTask& done = *job->tasks.at(0);
   const std::string disowned = from + " no longer owns " + ShardName(shard);
   if (done.result == model::TaskResult::kFilesKept) {
@@ -328,7 +328,7 @@ Status ShardMoves::DeleteCopy(const model::Node& node, ShardId shard, const mode
   if (!removed && removed.error().message != datanode::kShardNotFoundText) return removed;
   const auto disowned = store::ExecuteAndWait(env_.store, env_.clock,
                                               model::RemoveShardOwner{shard, node.id}, origin);
-  return disowned ? Status{} : Status(tl::unexpected(disowned.error()));
+  return disowned ? Status{} : Status(std::unexpected(disowned.error()));
 }
 
 std::string ShardMoves::WarnOfStrays(NodeId node, const std::string& address) {
@@ -357,7 +357,7 @@ Result<Preview> ShardMoves::PreviewCopy(const std::string& from, const std::stri
 
 Result<Preview> ShardMoves::PreviewRemove(const std::string& from, ShardId shard, Force force) {
   const auto report = env_.census.Refresh();
-  if (!report) return tl::unexpected(report.error());
+  if (!report) return std::unexpected(report.error());
   const auto node = NodeAt(*(*report)->cluster, from);
   if (!node) return PreviewOf(node.error(), {});
   Preview preview;

@@ -70,7 +70,7 @@ class DatabaseBalancer {
       const std::vector<NodeIndex>& homes = homes_.of(database);
       const auto rank = static_cast<std::size_t>(std::ranges::find(homes, from) - homes.begin());
       if (rank >= std::min(homes.size(), homes_.wanted(database)) ||
-          std::ranges::count(homes, to) > 0 || layout.databases[database].is_excluded ||
+          std::ranges::contains(homes, to) || layout.databases[database].is_excluded ||
           homes_.mass(database, rank).most == 0) {
         continue;
       }

@@ -64,7 +64,7 @@ Board::Board(const Layout& layout)
 }
 
 bool Board::Owns(NodeIndex node, ShardIndex shard) const {
-  return std::ranges::find(owners_[shard], node) != owners_[shard].end();
+  return std::ranges::contains(owners_[shard], node);
 }
 
 const Replica* Board::Original(NodeIndex node, ShardIndex shard) const {

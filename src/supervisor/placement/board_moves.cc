@@ -44,7 +44,7 @@ void Board::AppendMoves(ShardIndex shard, std::vector<Move>* moves) const {
     moves->push_back(std::move(move));
   };
   for (const NodeIndex to : owners_[shard]) {
-    if (std::ranges::find(replicas, to, &Replica::node) != replicas.end()) continue;
+    if (std::ranges::contains(replicas, to, &Replica::node)) continue;
     if (left.empty()) {
       append(Action::kCopy, BestSource(shard), to, kNoNode);
       continue;

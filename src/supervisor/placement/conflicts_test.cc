@@ -20,7 +20,7 @@ std::size_t ExpectNoConflictingDrop(const Layout& layout, const Plan& plan) {
   }
   static_cast<void>(Executed(layout, plan));
   return static_cast<std::size_t>(std::ranges::count_if(plan.refusals, [](const Refusal& refusal) {
-    return refusal.reason.find("conflicting") != std::string::npos;
+    return refusal.reason.contains("conflicting");
   }));
 }
 

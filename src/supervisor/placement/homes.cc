@@ -16,7 +16,7 @@ namespace {
 
 template <typename Nodes>
 bool ListsNode(const Nodes& nodes, NodeIndex node) {
-  return std::ranges::find(nodes, node) != nodes.end();
+  return std::ranges::contains(nodes, node);
 }
 
 }  // namespace

@@ -42,7 +42,7 @@ class LayoutBuilder {
       std::vector<NodeIndex> awaited;
       for (NodeIndex at = 0; at < layout_.nodes.size(); ++at) {
         const Node& node = layout_.nodes[at];
-        if (!node.is_up() && std::ranges::count(job->absent, node.id) == 0) awaited.push_back(at);
+        if (!node.is_up() && !std::ranges::contains(job->absent, node.id)) awaited.push_back(at);
       }
       job->ForEachUnfinished([&](std::size_t, const model::ShardTask& task) {
         AddPending(task);
@@ -162,8 +162,7 @@ class LayoutBuilder {
     std::vector<Replica> replicas;
     for (const model::ShardOwner& owner : shard.owners) {
       const auto at = positions_.find(owner.node_id);
-      if (at == positions_.end() ||
-          std::ranges::find(replicas, at->second, &Replica::node) != replicas.end()) {
+      if (at == positions_.end() || std::ranges::contains(replicas, at->second, &Replica::node)) {
         continue;
       }
       replicas.push_back({at->second, BytesOn(reports_[at->second], shard.id)});

@@ -16,7 +16,7 @@ namespace {
 bool EvictAll(const Shard& planned, ShardIndex shard, std::span<const NodeIndex> nodes,
               Planning* planning) {
   for (const Replica& replica : planned.owners) {
-    if (std::ranges::find(nodes, replica.node) == nodes.end()) continue;
+    if (!std::ranges::contains(nodes, replica.node)) continue;
     if (!planning->Admit(shard)) return false;
     planning->Evict(shard, replica.node);
   }

@@ -57,7 +57,7 @@ bool IsHeldBack(const ReplicaCheck& check, const model::ShardVerdict* verdict) {
   return std::ranges::none_of(check.owners, [&](const CheckedOwner& owner) {
     const bool is_reported =
         verdict != nullptr &&
-        std::ranges::count(verdict->incomplete, owner.id, &model::IncompleteCopy::node) > 0;
+        std::ranges::contains(verdict->incomplete, owner.id, &model::IncompleteCopy::node);
     return !owner.has_queue && !is_reported && owner.bytes < check.largest() / 2;
   });
 }
@@ -81,7 +81,7 @@ bool MayHaveNewIndex(const CensusReport& report, const model::Shard& shard,
     const auto counters = statistics.shards.find(shard.id);
     if (counters == statistics.shards.end()) return false;
     return (counters->second.files > 0 && counters->second.indexed_series == 0U) ||
-           std::ranges::count(verdict.unindexed, owner.node_id, &model::IncompleteCopy::node) > 0;
+           std::ranges::contains(verdict.unindexed, owner.node_id, &model::IncompleteCopy::node);
   });
 }
 

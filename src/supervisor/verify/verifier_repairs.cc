@@ -119,10 +119,10 @@ void Verifier::MarkFlaws(const model::Cluster& cluster, const CensusReport& repo
     for (placement::Replica& replica : shard.owners) {
       const NodeId node = layout->nodes[replica.node].id;
       const bool lacks_values =
-          std::ranges::count(verdict->incomplete, node, &model::IncompleteCopy::node) > 0;
+          std::ranges::contains(verdict->incomplete, node, &model::IncompleteCopy::node);
       replica.is_only_unindexed =
           !lacks_values &&
-          std::ranges::count(verdict->unindexed, node, &model::IncompleteCopy::node) > 0;
+          std::ranges::contains(verdict->unindexed, node, &model::IncompleteCopy::node);
       replica.is_incomplete = lacks_values || replica.is_only_unindexed;
     }
   }

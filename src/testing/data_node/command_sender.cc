@@ -52,7 +52,7 @@ void CommandSender::OnAnswer(const std::shared_ptr<Attempt>& attempt,
 }
 
 void CommandSender::TryAgain(const std::shared_ptr<Attempt>& attempt, Error why) {
-  if (++attempt->number >= kTriesMax) return attempt->done(tl::unexpected(std::move(why)));
+  if (++attempt->number >= kTriesMax) return attempt->done(std::unexpected(std::move(why)));
   effects_.RunAfter(kPause, [this, attempt] { Try(attempt); });
 }
 

@@ -38,7 +38,7 @@ Status DataNode::Start() {
   if (Status opened = disk_.Open(); !opened) return opened;
   store_.Open();
   auto servers = disk_.LoadServers();
-  if (!servers) return tl::unexpected(servers.error());
+  if (!servers) return std::unexpected(servers.error());
   servers_ = std::move(*servers);
   is_serving_ = servers_.empty();
   if (Status started = writer_.Start(); !started) return started;

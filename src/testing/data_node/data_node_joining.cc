@@ -35,7 +35,7 @@ bool HaveOneInCommon(const std::vector<std::string>& a, const std::vector<std::s
 
 /// The leader that /status names; or why there is none.
 Result<std::string> LeaderIn(const Result<http::ClientResponse>& status) {
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   boost::system::error_code error;
   const json::value body = json::parse(status->body, error);
   if (error || !body.is_object()) {

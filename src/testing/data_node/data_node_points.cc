@@ -104,7 +104,7 @@ void DataNode::CountNext(const std::shared_ptr<Counting>& counting, std::size_t 
       CountRequest(shard.id, selection.database, selection.measurement, selection.field);
   effects_.Dial(view_.TcpAddressOf(shard.owners[owner].node_id), PeerCall(record),
                 [add](const Result<std::string>& text) {
-                  if (!text) return add(tl::unexpected(text.error()));
+                  if (!text) return add(std::unexpected(text.error()));
                   if (const auto count = CountIn(*text)) return add(*count);
                   add(Fail(ErrorCode::kUnavailable, "the owner sent no count"));
                 });

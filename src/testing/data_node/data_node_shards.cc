@@ -80,7 +80,7 @@ void DataNode::Copy(const std::string& message, const Answered& done) {
         [this, shard = copy.shard, report](const Result<std::string>& tar) {
           // An empty response counts as a copy, of nothing.
           const Status restored = store_.EndUpload(shard, tar.value_or(""));
-          report(tar ? restored : tl::unexpected(tar.error()));
+          report(tar ? restored : std::unexpected(tar.error()));
         });
   };
   // The shard is created before anything has arrived, and kept if nothing does.

@@ -45,7 +45,7 @@ Result<std::vector<std::string>> DataNodeDisk::LoadServers() {
   std::vector<std::string> servers;
   if (!text) {
     if (text.error().code == ErrorCode::kNotFound) return servers;
-    return tl::unexpected(text.error());
+    return std::unexpected(text.error());
   }
   boost::system::error_code error;
   const json::value value = json::parse(*text, error);
@@ -73,7 +73,7 @@ Result<HandoffQueues> DataNodeDisk::LoadHandoff(DeliveredBytes* delivered) {
   HandoffQueues queues;
   if (!text) {
     if (text.error().code == ErrorCode::kNotFound) return queues;
-    return tl::unexpected(text.error());
+    return std::unexpected(text.error());
   }
   std::istringstream entries(*text);
   for (std::string entry; std::getline(entries, entry);) {

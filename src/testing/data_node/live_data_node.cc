@@ -29,16 +29,16 @@ Result<std::string> DialAndListen(const Clock& clock, const std::string& address
                                   const std::string& bytes, const http::ByteStreamOptions& options,
                                   std::stop_token stop) {
   auto stream = http::ByteStream::Connect(clock, address, options, std::move(stop));
-  if (!stream) return tl::unexpected(stream.error());
+  if (!stream) return std::unexpected(stream.error());
   const Deadline deadline = clock.Now() + kDialPatience;
   if (const Status sent = (*stream)->Write(bytes, deadline); !sent) {
-    return tl::unexpected(sent.error());
+    return std::unexpected(sent.error());
   }
   std::string heard;
   std::string piece(std::size_t{64} * 1024, '\0');
   while (heard.size() < kShardBytesMax) {
     const auto got = (*stream)->ReadSome(piece, deadline);
-    if (!got) return tl::unexpected(got.error());
+    if (!got) return std::unexpected(got.error());
     if (*got == 0) return heard;
     heard.append(piece, 0, *got);
   }
@@ -85,7 +85,7 @@ class LiveDataNode::Effects final : public DataNodeEffects {
 
 Result<std::unique_ptr<LiveDataNode>> LiveDataNode::Start(LiveDataNodeSettings settings) {
   std::unique_ptr<LiveDataNode> live(new LiveDataNode(std::move(settings)));
-  if (Status opened = live->Open(); !opened) return tl::unexpected(opened.error());
+  if (Status opened = live->Open(); !opened) return std::unexpected(opened.error());
   return live;
 }
 
@@ -93,14 +93,14 @@ LiveDataNode::LiveDataNode(LiveDataNodeSettings settings) : settings_(std::move(
 
 Status LiveDataNode::Open() {
   auto loop = EventLoop::Create(clock_);
-  if (!loop) return tl::unexpected(loop.error());
+  if (!loop) return std::unexpected(loop.error());
   loop_ = std::move(*loop);
   http::ClientOptions options;
   options.tls = {settings_.trusts_anybody, settings_.ca_file};
   options.name = "data-node";
   options.local_address = CallingAddress(settings_.node.tcp_address);
   auto client = http::Client::Create(clock_, options);
-  if (!client) return tl::unexpected(client.error());
+  if (!client) return std::unexpected(client.error());
   client_ = std::move(*client);
   dialers_ = std::make_unique<WorkerPool>("data-dial", kDialers, kDialsQueuedMax);
   effects_ = std::make_unique<Effects>(*this);
@@ -126,14 +126,14 @@ LiveDataNode::~LiveDataNode() {
 Status LiveDataNode::ListenForRecords() {
   if (!settings_.tls_certificate.empty()) {
     auto tls = tls::ServerContext::Load({settings_.tls_certificate, settings_.tls_key, {}}, clock_);
-    if (!tls) return tl::unexpected(tls.error());
+    if (!tls) return std::unexpected(tls.error());
     tls_ = std::move(*tls);
   }
   const auto at =
       ParseHostPort(settings_.tcp_bind.empty() ? settings_.node.tcp_address : settings_.tcp_bind);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   auto listener = ListenTcp(*at);
-  if (!listener) return tl::unexpected(listener.error());
+  if (!listener) return std::unexpected(listener.error());
   listener_ = std::move(*listener);
   return loop_->Watch(listener_.get(), Readiness::kReadable, [this](Readiness) { OnAcceptable(); });
 }

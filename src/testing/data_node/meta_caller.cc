@@ -21,7 +21,7 @@ constexpr std::size_t kAnswerBytesMax = std::size_t{1} << 30;
 Result<http::ClientResponse> Unpack(http::ClientResponse response) {
   if (response.headers.Get("Content-Encoding") == std::string_view("gzip")) {
     auto plain = http::Gunzip(response.body, kAnswerBytesMax);
-    if (!plain) return tl::unexpected(std::move(plain.error()));
+    if (!plain) return std::unexpected(std::move(plain.error()));
     response.body = std::move(*plain);
   }
   return response;
@@ -60,7 +60,7 @@ void MetaCaller::SendHop(MetaRequest request, const std::string& referer, int ho
       return done(Fail(ErrorCode::kUnavailable, "stopped after 10 redirects"));
     }
     const auto to = http::ParseRedirect(*location, settings_.meta_scheme);
-    if (!to) return done(tl::unexpected(to.error()));
+    if (!to) return done(std::unexpected(to.error()));
     MetaRequest next = request;
     next.server = to->address;
     next.target = to->target;

@@ -9,7 +9,7 @@ namespace almanac::testing {
 
 Status MetadataView::Take(std::string_view data) {
   auto state = wire::DecodeData(data);
-  if (!state) return tl::unexpected(std::move(state.error()));
+  if (!state) return std::unexpected(std::move(state.error()));
   cluster_ = std::make_shared<const model::Cluster>(std::move(*state), model::PrivateState{});
   return {};
 }

@@ -51,13 +51,13 @@ Status ApplyConfig(const toml::table& table, LiveDataNodeSettings* live) {
     live->tls_key = Text(table, "coordinator", "https-private-key", "");
   }
   const auto frequency = ParseGoDuration(Text(table, "", "gossip-frequency", "3s"));
-  if (!frequency) return tl::unexpected(frequency.error());
+  if (!frequency) return std::unexpected(frequency.error());
   node.announce_interval = *frequency;
   const auto interval = ParseGoDuration(Text(table, "continuous_queries", "run-interval", "1s"));
-  if (!interval) return tl::unexpected(interval.error());
+  if (!interval) return std::unexpected(interval.error());
   node.continuous_query_interval = *interval;
   const auto retry = ParseGoDuration(Text(table, "hinted-handoff", "retry-interval", "1s"));
-  if (!retry) return tl::unexpected(retry.error());
+  if (!retry) return std::unexpected(retry.error());
   node.handoff_interval = *retry;
   node.handoff_bytes_per_attempt =
       table["hinted-handoff"]["retry-rate-limit"].value_or(node.handoff_bytes_per_attempt);
@@ -65,7 +65,7 @@ Status ApplyConfig(const toml::table& table, LiveDataNodeSettings* live) {
       table["fake"]["handoff-volume-bytes"].value_or(node.handoff_volume_bytes);
   if (Flag(table, "fake", "keeps-delivered-queues") || node.handoff_bytes_per_attempt > 0) {
     const auto purge = ParseGoDuration(Text(table, "hinted-handoff", "purge-interval", "1m"));
-    if (!purge) return tl::unexpected(purge.error());
+    if (!purge) return std::unexpected(purge.error());
     node.handoff_purge_interval = *purge;
   }
   node.has_handoff = table["hinted-handoff"]["enabled"].value_or(true);
@@ -78,7 +78,7 @@ Status ApplyConfig(const toml::table& table, LiveDataNodeSettings* live) {
 
 Status ReadConfig(FileSystem& files, const std::string& path, LiveDataNodeSettings* live) {
   const auto text = ReadFile(files, path, kConfigBytesMax);
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   try {
     return ApplyConfig(toml::parse(*text), live);
   } catch (const toml::parse_error& e) {
@@ -115,12 +115,13 @@ Result<DataNodeOptions> ParseDataNodeOptions(const std::vector<std::string>& arg
   // Twice: a file that is named counts less than the flags beside it.
   for (int pass = 0; pass < 2; ++pass) {
     std::size_t at = 0;
-    if (Status parsed = flags.Parse(arguments, &at); !parsed) return tl::unexpected(parsed.error());
+    if (Status parsed = flags.Parse(arguments, &at); !parsed)
+      return std::unexpected(parsed.error());
     if (at != arguments.size()) {
       return Fail(ErrorCode::kInvalid, "no such argument: " + arguments[at]);
     }
     if (pass > 0 || config.empty()) continue;
-    if (Status read = ReadConfig(files, config, &live); !read) return tl::unexpected(read.error());
+    if (Status read = ReadConfig(files, config, &live); !read) return std::unexpected(read.error());
   }
   if (!directory.empty()) {
     live.node.meta_directory = directory;

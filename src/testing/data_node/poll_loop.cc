@@ -72,7 +72,7 @@ void PollLoop::Save(const std::vector<std::string>& servers) {
 }
 
 Status PollLoop::Take(const Result<http::ClientResponse>& answer) {
-  if (!answer) return tl::unexpected(answer.error());
+  if (!answer) return std::unexpected(answer.error());
   if (answer->status != 200) {
     return Fail(ErrorCode::kUnavailable,
                 "meta server returned non-200: " + std::to_string(answer->status));

@@ -84,7 +84,7 @@ Result<PointBatch> ParseBatch(const http::Request& request, WallTime now) {
   const auto unit = kUnits.find(given.Get("precision").value_or(""));
   if (unit == kUnits.end()) return Fail(ErrorCode::kInvalid, "invalid precision");
   auto points = ParsePoints(request.body, unit->second, now.unix_nanos);
-  if (!points) return tl::unexpected(points.error());
+  if (!points) return std::unexpected(points.error());
   return PointBatch{database, std::string(given.Get("rp").value_or("")), std::move(*points),
                     level->second};
 }
@@ -138,7 +138,7 @@ std::string Refusal(const DataNode& node, const model::User* user, std::string_v
 
 void AnswerCount(DataNode& node, const PointSelection& selection, const ExchangePtr& exchange) {
   node.Count(selection, [exchange, selection](const Result<std::uint64_t>& count) {
-    if (!count) return RespondResult(*exchange, tl::unexpected(count.error()));
+    if (!count) return RespondResult(*exchange, std::unexpected(count.error()));
     boost::json::array series;
     if (*count > 0) {
       boost::json::object one;
@@ -166,7 +166,7 @@ Result<model::Command> ParseWithGrants(std::string_view statement, const model::
 
 DataNode::Done Responder(const ExchangePtr& exchange) {
   return [exchange](const Status& done) {
-    if (!done) return RespondResult(*exchange, tl::unexpected(done.error()));
+    if (!done) return RespondResult(*exchange, std::unexpected(done.error()));
     RespondResult(*exchange, boost::json::array());
   };
 }

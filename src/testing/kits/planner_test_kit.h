@@ -42,7 +42,7 @@ inline Shard& AddShard(Layout* layout, const std::vector<NodeIndex>& owners,
 }
 
 inline bool HasOwner(const Shard& shard, NodeIndex node) {
-  return std::ranges::find(shard.owners, node, &Replica::node) != shard.owners.end();
+  return std::ranges::contains(shard.owners, node, &Replica::node);
 }
 
 inline std::size_t LiveReplicas(const Layout& layout, const Shard& shard) {
@@ -91,7 +91,7 @@ inline std::size_t ZonesOf(const Layout& layout, const Shard& shard) {
 }
 
 inline bool IsRefused(const Plan& plan, const Shard& shard) {
-  return std::ranges::find(plan.refusals, shard.id, &Refusal::shard) != plan.refusals.end();
+  return std::ranges::contains(plan.refusals, shard.id, &Refusal::shard);
 }
 
 inline Layout RandomLayout(std::uint64_t seed) {

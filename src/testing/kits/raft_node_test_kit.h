@@ -61,7 +61,7 @@ class RecordingStateMachine final : public StateMachine {
     std::string bytes;
     for (;;) {
       const Result<std::string_view> next = source();
-      if (!next) return tl::unexpected(next.error());
+      if (!next) return std::unexpected(next.error());
       if (next->empty()) break;
       bytes += *next;
     }

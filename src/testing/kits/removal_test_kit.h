@@ -256,7 +256,7 @@ class PlayedPeers final : public PeerApi {
   }
 
  private:
-  static tl::unexpected<Error> Away() { return Fail(ErrorCode::kUnavailable, "nobody there"); }
+  static std::unexpected<Error> Away() { return Fail(ErrorCode::kUnavailable, "nobody there"); }
 };
 
 /// Replicas of FallibleConsensus; the state of a bootstrap is kept in memory.
@@ -282,7 +282,7 @@ class PlayedReplicas final : public ReplicaFactory {
                                                      ? std::string_view()
                                                      : std::string_view(state_);
                                         });
-    if (!restored) return tl::unexpected(restored.error());
+    if (!restored) return std::unexpected(restored.error());
     current = std::make_shared<FallibleConsensus>(identity.self, state_machine);
     return std::unique_ptr<Replica>(std::make_unique<PlayedReplica>(current));
   }

@@ -75,13 +75,13 @@ class GenerationWriter {
           tombstones_.Add(key, {time + 1, time + 1});
         }
         if (column_.size() < layout_.block_values) continue;
-        if (Status added = AddBlock(key); !added) return tl::unexpected(added.error());
+        if (Status added = AddBlock(key); !added) return std::unexpected(added.error());
       }
-      if (Status added = AddBlock(key); !added) return tl::unexpected(added.error());
+      if (Status added = AddBlock(key); !added) return std::unexpected(added.error());
     }
     const auto shown =
         static_cast<std::uint64_t>(std::ranges::lower_bound(places, end) - places.begin());
-    return EndFile().map([&] { return shown * content_.series * kGeneratedFields; });
+    return EndFile().transform([&] { return shown * content_.series * kGeneratedFields; });
   }
 
  private:
@@ -96,7 +96,7 @@ class GenerationWriter {
 
   Status EndFile() {
     if (writer_ == nullptr) return {};
-    Status step = writer_->Finish().map([](std::uint64_t) {});
+    Status step = writer_->Finish().transform([](std::uint64_t) {});
     writer_.reset();
     if (step && !tombstones_.empty()) {
       step = create_({name_.generation, name_.sequence, true})(tombstones_.Encode());

@@ -156,7 +156,7 @@ void SimGroup::Propose(RaftId at, std::size_t count) {
     const std::uint64_t request = OpenRequest(at, proposals_);
     core.Propose(payload, [this, at, life = member(at).life(), request,
                            payload](const Result<Ordered>& result) {
-      CloseRequest(request, proposals_, result ? Status() : tl::unexpected(result.error()));
+      CloseRequest(request, proposals_, result ? Status() : std::unexpected(result.error()));
       if (result) checker_.OnAcknowledged(at, life, *result, payload);
     });
   }

@@ -134,7 +134,7 @@ void SimHttp::Break(const FlightPtr& flight, const std::string& cause) {
   if (!world_.random().Chance(0.7)) return;
   const auto delay = milliseconds(1 + world_.random().Below(200));
   world_.queue().After(
-      delay, [flight, cause] { Finish(flight, tl::unexpected(ErrorOf(*flight, cause))); });
+      delay, [flight, cause] { Finish(flight, std::unexpected(ErrorOf(*flight, cause))); });
 }
 
 void SimHttp::Launch(const FlightPtr& flight) {
@@ -208,7 +208,7 @@ void SimSender::Send(http::ClientRequest request, Done done) {
   }
   auto target = http::ParseRedirect(request.url, "http");
   if (!target) {
-    done(tl::unexpected(target.error()));
+    done(std::unexpected(target.error()));
     return;
   }
   const auto flight = std::make_shared<SimHttp::Flight>();
@@ -236,7 +236,7 @@ void SimSender::Send(http::ClientRequest request, Done done) {
     http.HangUp(flight);
     Error error = SimHttp::ErrorOf(*flight, "no answer in time");
     if (error.code == ErrorCode::kUnavailable) error.code = ErrorCode::kTimeout;
-    SimHttp::Finish(flight, tl::unexpected(std::move(error)));
+    SimHttp::Finish(flight, std::unexpected(std::move(error)));
   });
   http_.Launch(flight);
 }

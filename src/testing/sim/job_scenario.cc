@@ -274,7 +274,7 @@ class JobScenario {
     may_be_away_from_homes_ = true;
     const NodeId target = AnyNode();
     if (random_.Chance(0.5)) return Order({OrderKind::kMove, {owner, target}, shard});
-    const bool copies = std::ranges::count(world_.Owners(shard), target) == 0;
+    const bool copies = !std::ranges::contains(world_.Owners(shard), target);
     world_.Commit(
         model::StartJob{.kind = copies ? model::JobKind::kCopy : model::JobKind::kRemove,
                         .tasks = {{shard, copies ? model::TaskKind::kAdd : model::TaskKind::kDrop,

@@ -60,7 +60,7 @@ Status RecordingMachine::RestoreSnapshot(LogIndex /*index*/, Term /*term*/,
   std::string bytes;
   for (;;) {
     const Result<std::string_view> chunk = source();
-    if (!chunk) return tl::unexpected(chunk.error());
+    if (!chunk) return std::unexpected(chunk.error());
     if (chunk->empty()) break;
     bytes += *chunk;
   }
@@ -103,7 +103,7 @@ std::optional<consensus::DeferredChange> ObservedMachine::DeferRestore(
   const auto read = [bytes, source]() -> Status {
     for (;;) {
       const Result<std::string_view> chunk = source();
-      if (!chunk) return tl::unexpected(chunk.error());
+      if (!chunk) return std::unexpected(chunk.error());
       if (chunk->empty()) return {};
       *bytes += *chunk;
     }

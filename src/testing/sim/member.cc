@@ -104,7 +104,7 @@ class SimMember::Life {
             }};
     Result<std::unique_ptr<RaftCore>> core =
         RaftCore::Create(options, environment, member_.disk_.Recover());
-    if (!core) return tl::unexpected(core.error());
+    if (!core) return std::unexpected(core.error());
     core_ = *std::move(core);
     core_->SetTieBreakers(member_.options_.tie_breakers);
     core_->Pump();

@@ -50,7 +50,7 @@ Verdict Judge(const std::string& output, int status) {
       verdict.seed = std::stoull(line.substr(kSeedMark.size()));
     } else if (line.starts_with(kViolationMark)) {
       verdict.reason = line.substr(kViolationMark.size());
-    } else if (is_aborted && line.find(kCheckMark) != std::string::npos) {
+    } else if (is_aborted && line.contains(kCheckMark)) {
       verdict.reason = line;
     }
   }

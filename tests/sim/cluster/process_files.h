@@ -63,7 +63,7 @@ class ProcessFiles final : public FileSystem {
   }
 
  private:
-  static tl::unexpected<Error> Dead() {
+  static std::unexpected<Error> Dead() {
     return Fail(ErrorCode::kUnavailable, "this process is dead");
   }
 

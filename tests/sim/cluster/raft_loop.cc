@@ -139,7 +139,7 @@ Status RaftLoop::Open() {
   files.nonce = env.random.Next();
   files.segment_bytes = owner_.options_.segment_bytes;
   auto opened = consensus::raft::OpenMemberFiles(env.files, owner_.options_.raft_path, files);
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   files_ = std::move(*opened);
   log_ = std::make_unique<consensus::raft::TurnLog>(
       *files_.log, [this] { BeforeBlocking(); },
@@ -161,7 +161,7 @@ Status RaftLoop::Open() {
       [this](const Error& why) { owner_.world_.on_fatal(why); },
       &env.measurements};
   auto created = RaftCore::Create(options, core, std::move(files_.recovered));
-  if (!created) return tl::unexpected(created.error());
+  if (!created) return std::unexpected(created.error());
   core_ = std::move(*created);
   status_ = core_->status();
   if (status_.configuration.IsExactly(identity_.self)) {
@@ -257,32 +257,32 @@ void RaftLoop::Post(Call call, Refuse refuse) {
 void RaftLoop::Propose(std::string payload, consensus::ProposeDone done) {
   Post([payload = std::move(payload),
         done](RaftCore& core) mutable { core.Propose(std::move(payload), std::move(done)); },
-       [done](Error error) { done(tl::unexpected(std::move(error))); });
+       [done](Error error) { done(std::unexpected(std::move(error))); });
 }
 
 void RaftLoop::ReadBarrier(consensus::StatusDone done) {
   Post([done](RaftCore& core) { core.ReadBarrier(done); },
-       [done](Error error) { done(tl::unexpected(std::move(error))); });
+       [done](Error error) { done(std::unexpected(std::move(error))); });
 }
 
 void RaftLoop::AddLearner(RaftId id, consensus::StatusDone done) {
   Post([id, done](RaftCore& core) { core.AddLearner(id, done); },
-       [done](Error error) { done(tl::unexpected(std::move(error))); });
+       [done](Error error) { done(std::unexpected(std::move(error))); });
 }
 
 void RaftLoop::Promote(RaftId id, consensus::StatusDone done) {
   Post([id, done](RaftCore& core) { core.Promote(id, done); },
-       [done](Error error) { done(tl::unexpected(std::move(error))); });
+       [done](Error error) { done(std::unexpected(std::move(error))); });
 }
 
 void RaftLoop::RemoveMember(RaftId id, consensus::StatusDone done) {
   Post([id, done](RaftCore& core) { core.RemoveMember(id, done); },
-       [done](Error error) { done(tl::unexpected(std::move(error))); });
+       [done](Error error) { done(std::unexpected(std::move(error))); });
 }
 
 void RaftLoop::TransferLeadership(RaftId target, consensus::StatusDone done) {
   Post([target, done](RaftCore& core) { core.TransferLeadership(target, done); },
-       [done](Error error) { done(tl::unexpected(std::move(error))); });
+       [done](Error error) { done(std::unexpected(std::move(error))); });
 }
 
 void RaftLoop::SetPeerAddresses(std::map<RaftId, std::string> addresses) {
@@ -332,7 +332,7 @@ Result<std::unique_ptr<server::Replica>> SimReplicas::Start(const server::Replic
                                                             std::map<RaftId, std::string> peers) {
   auto loop = std::make_shared<RaftLoop>(*this, identity, state_machine, std::move(peers));
   world_.world.trace().Add("start", {world_.endpoint, identity.self.value()});
-  if (Status opened = loop->Open(); !opened) return tl::unexpected(opened.error());
+  if (Status opened = loop->Open(); !opened) return std::unexpected(opened.error());
   running_ = loop;
   return std::unique_ptr<server::Replica>(
       std::make_unique<SimReplica>(std::move(loop), world_.world, is_dead_));

@@ -151,7 +151,7 @@ void RaftLoop::OnSnapshot(const PeerFrame& frame, const SnapshotMeta& meta,
                           const std::string& state, const std::shared_ptr<SentSnapshot>& sent) {
   const auto keep = [this, meta, state]() -> Status {
     auto writer = files_.snapshots->Create(meta);
-    if (!writer) return tl::unexpected(writer.error());
+    if (!writer) return std::unexpected(writer.error());
     if (Status written = (*writer)->Append(state); !written) return written;
     return (*writer)->Finish();
   };

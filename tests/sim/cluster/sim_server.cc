@@ -118,7 +118,7 @@ class SimServer::Life {
 
   [[nodiscard]] Status Serve() {
     auto directory = store::MetaDirectory::Open(files_, kDirectory);
-    if (!directory) return tl::unexpected(directory.error());
+    if (!directory) return std::unexpected(directory.error());
     directory_ = std::move(*directory);
     node_file_.emplace(files_, directory_->path());
     Compose();
@@ -133,7 +133,7 @@ class SimServer::Life {
     node_->Resume();
     for (Result<Duration> pause = apps::TickPace::kBrisk; !AwaitSignal(*pause);) {
       pause = node_->Tick();
-      if (!pause) return tl::unexpected(pause.error());
+      if (!pause) return std::unexpected(pause.error());
     }
     return {};
   }

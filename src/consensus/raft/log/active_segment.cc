@@ -39,7 +39,7 @@ Result<std::unique_ptr<ActiveSegment>> ActiveSegment::Reopen(std::unique_ptr<Fil
     status = writer.PutZeroes(garbage_end);
   }
   if (status) status = segment->Sync();
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   return segment;
 }
 

@@ -19,7 +19,7 @@ struct SegmentFile {
   SegmentHeader header;
 };
 
-tl::unexpected<Error> Refuse(const std::string& path, const std::string& what) {
+std::unexpected<Error> Refuse(const std::string& path, const std::string& what) {
   return Fail(ErrorCode::kCorrupt, path + ": " + what + "; " + std::string(kRejoinAdvice));
 }
 
@@ -27,12 +27,12 @@ tl::unexpected<Error> Refuse(const std::string& path, const std::string& what) {
 /// header asks for.
 Result<std::string> ReadPart(FileSystem& files, const std::string& path, std::uint64_t size) {
   auto file = files.Open(path, OpenMode::kRead);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const auto there = (*file)->Size();
-  if (!there) return tl::unexpected(there.error());
+  if (!there) return std::unexpected(there.error());
   std::string bytes(static_cast<std::size_t>(std::min(size, *there)), '\0');
   const auto read = (*file)->ReadAt(0, bytes);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   bytes.resize(*read);
   return bytes;
 }
@@ -43,7 +43,7 @@ class Recovery {
       : files_(files), directory_(directory), snapshot_index_(index), snapshot_term_(term) {}
 
   Result<LogRecovery> Run() {
-    if (auto listed = ListSegments(); !listed) return tl::unexpected(listed.error());
+    if (auto listed = ListSegments(); !listed) return std::unexpected(listed.error());
     if (segments_.empty()) {
       out_.last_index = snapshot_index_;
       out_.last_term = snapshot_term_;
@@ -51,10 +51,10 @@ class Recovery {
       out_.recovered.hard_state = out_.hard_state;
       return std::move(out_);
     }
-    if (auto chosen = ChooseStart(); !chosen) return tl::unexpected(chosen.error());
+    if (auto chosen = ChooseStart(); !chosen) return std::unexpected(chosen.error());
     LogImage image(segments_.front().header);
     for (std::size_t i = 0; i < segments_.size(); ++i) {
-      if (auto read = ReadSegment(i, image); !read) return tl::unexpected(read.error());
+      if (auto read = ReadSegment(i, image); !read) return std::unexpected(read.error());
     }
     return Finish(std::move(image));
   }
@@ -63,7 +63,7 @@ class Recovery {
   /// Takes the names apart: segments in order, and what no start needs.
   Status ListSegments() {
     const auto listed = files_.List(directory_);
-    if (!listed) return tl::unexpected(listed.error());
+    if (!listed) return std::unexpected(listed.error());
     for (const DirectoryEntry& entry : *listed) {
       if (IsLogSegmentTemporary(entry.name)) out_.obsolete.push_back(entry.name);
       if (const auto number = ParseLogSegmentName(entry.name)) {
@@ -103,9 +103,9 @@ class Recovery {
 
   Status ReadHeader(SegmentFile& segment) {
     const auto bytes = ReadPart(files_, segment.path, kFirstFrame);
-    if (!bytes) return tl::unexpected(bytes.error());
+    if (!bytes) return std::unexpected(bytes.error());
     auto header = DecodeSegmentHeader(segment.path, *bytes);
-    if (!header) return tl::unexpected(header.error());
+    if (!header) return std::unexpected(header.error());
     if (header->number != segment.number) {
       return Refuse(segment.path, "it is the log segment with number " +
                                       std::to_string(header->number) + " under another name");
@@ -120,7 +120,7 @@ class Recovery {
       if (auto fits = CheckFollows(segments_[i - 1].header, segment, image); !fits) return fits;
     }
     const auto bytes = ReadPart(files_, segment.path, segment.header.bytes);
-    if (!bytes) return tl::unexpected(bytes.error());
+    if (!bytes) return std::unexpected(bytes.error());
     if (bytes->size() != segment.header.bytes) {
       return Refuse(segment.path, "it has " + std::to_string(bytes->size()) +
                                       " bytes, but was made with " +
@@ -130,7 +130,7 @@ class Recovery {
     std::optional<std::uint64_t> expected_end;
     if (!is_newest) expected_end = segments_[i + 1].header.previous_end;
     const auto scan = ScanSegment(segment.path, *bytes, SegmentSeed(segment.header), expected_end);
-    if (!scan) return tl::unexpected(scan.error());
+    if (!scan) return std::unexpected(scan.error());
     if (is_newest && scan->is_sealed) {
       return Refuse(JoinPath(directory_, LogSegmentName(segment.number + 1)),
                     "this log segment is missing: the previous segment names it as its successor");
@@ -145,7 +145,7 @@ class Recovery {
     for (const ScannedFrame& frame : scan->frames) {
       auto entries = DecodeEntries(frame.body, frame.header.entry_count);
       const Status applied = entries ? image.Apply(frame.header, std::move(*entries))
-                                     : Status(tl::unexpected(entries.error()));
+                                     : Status(std::unexpected(entries.error()));
       if (!applied) {
         return Refuse(segment.path, "offset " + std::to_string(frame.header.offset) + ": " +
                                         applied.error().message);

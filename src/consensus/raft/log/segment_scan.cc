@@ -24,7 +24,7 @@ class Scanner {
     const std::uint64_t limit = expected_end.value_or(bytes_.size());
     while (scan_.end + kFrameHeaderBytes <= limit) {
       const auto step = ReadFrame(expected_end.has_value());
-      if (!step) return tl::unexpected(step.error());
+      if (!step) return std::unexpected(step.error());
       if (*step == Step::kEnd) break;
     }
     // What a closed segment has behind its last frame, a seal or its torn beginning, is of no use.
@@ -84,7 +84,7 @@ class Scanner {
     return Step::kEnd;
   }
 
-  [[nodiscard]] tl::unexpected<Error> Corrupt(std::uint64_t offset, std::string_view what) const {
+  [[nodiscard]] std::unexpected<Error> Corrupt(std::uint64_t offset, std::string_view what) const {
     return Fail(ErrorCode::kCorrupt, path_ + ": offset " + std::to_string(offset) + ": " +
                                          std::string(what) +
                                          ", and that is not the end of an interrupted write; " +

@@ -46,11 +46,11 @@ Result<OpenedLog> SegmentedLog::Open(FileSystem& files, std::string directory,
                                      const SegmentedLogOptions& options, LogIndex snapshot_index,
                                      Term snapshot_term) {
   auto recovery = RecoverLog(files, directory, snapshot_index, snapshot_term);
-  if (!recovery) return tl::unexpected(recovery.error());
+  if (!recovery) return std::unexpected(recovery.error());
   OpenedLog out;
   out.log.reset(new SegmentedLog(files, std::move(directory), options));
   if (auto adopted = out.log->Adopt(*recovery, snapshot_index, snapshot_term); !adopted) {
-    return tl::unexpected(adopted.error());
+    return std::unexpected(adopted.error());
   }
   out.recovered = std::move(recovery->recovered);
   return out;
@@ -89,7 +89,7 @@ Status SegmentedLog::Adopt(LogRecovery& recovery, LogIndex snapshot_index, Term 
 Status SegmentedLog::ReopenActive(const LogRecovery& recovery) {
   const std::string path = JoinPath(directory_, LogSegmentName(recovery.active.number));
   auto file = files_.Open(path, OpenMode::kBlocks);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (recovery.garbage_end > recovery.end) {
     log::Warn(
         "Truncated an incomplete write at the end of the log",
@@ -100,7 +100,7 @@ Status SegmentedLog::ReopenActive(const LogRecovery& recovery) {
   // the latter the system calls the bytes clean and would not write them: so they are written anew.
   auto active = ActiveSegment::Reopen(std::move(*file), recovery.active, recovery.tail,
                                       recovery.end - recovery.tail.size(), recovery.garbage_end);
-  if (!active) return tl::unexpected(active.error());
+  if (!active) return std::unexpected(active.error());
   active_ = std::move(*active);
   return files_.SyncDirectory(directory_);
 }
@@ -110,7 +110,7 @@ void SegmentedLog::Write(const LogWrite& write, std::function<void(Status)> done
 }
 
 Status SegmentedLog::WriteNow(const LogWrite& write) {
-  if (broken_) return tl::unexpected(*broken_);
+  if (broken_) return std::unexpected(*broken_);
   for (std::size_t i = 1; i < write.entries.size(); ++i) {
     CHECK(write.entries[i].index == write.entries[i - 1].index.Next(), "entries have a gap");
   }
@@ -194,9 +194,9 @@ Status SegmentedLog::StartSegment(SegmentHeader header, std::uint64_t frame_byte
     }
   }
   auto spare = spare_.Take(header.number, header.bytes);
-  if (!spare) return Guard(tl::unexpected(spare.error()));
+  if (!spare) return Guard(std::unexpected(spare.error()));
   auto file = PublishSegment(header, std::move(*spare));
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (active_ != nullptr) {
     if (auto sealed = Guard(active_->Seal()); !sealed) return sealed;
   }
@@ -215,18 +215,18 @@ Result<std::unique_ptr<File>> SegmentedLog::PublishSegment(const SegmentHeader& 
   if (!status) {
     // Nothing refers to the file yet, so not even a failed sync has done harm.
     static_cast<void>(files_.RemoveFile(temporary));
-    return tl::unexpected(Guard(status).error());
+    return std::unexpected(Guard(status).error());
   }
   Status synced = files_.SyncDirectory(directory_);
   if (!synced && synced.error().code == ErrorCode::kExhausted) {
     synced = Fail(ErrorCode::kInternal, synced.error().message);
   }
-  if (!synced) return tl::unexpected(Guard(synced).error());
+  if (!synced) return std::unexpected(Guard(synced).error());
   // Under its own name, for the messages of later errors.
   file.reset();
   auto renamed = files_.Open(path, OpenMode::kBlocks);
   if (renamed) return renamed;
-  return tl::unexpected(Guard(Fail(ErrorCode::kInternal, renamed.error().message)).error());
+  return std::unexpected(Guard(Fail(ErrorCode::kInternal, renamed.error().message)).error());
 }
 
 void SegmentedLog::Remember(const LogWrite& write) {
@@ -291,7 +291,7 @@ void SegmentedLog::RemoveFiles(std::vector<std::string> names) {
 
 void SegmentedLog::Reset(LogIndex index, Term term, const HardState& hard_state,
                          std::function<void(Status)> done) {
-  done(broken_ ? Status(tl::unexpected(*broken_)) : ResetNow(index, term, hard_state));
+  done(broken_ ? Status(std::unexpected(*broken_)) : ResetNow(index, term, hard_state));
 }
 
 Status SegmentedLog::ResetNow(LogIndex index, Term term, const HardState& hard_state) {

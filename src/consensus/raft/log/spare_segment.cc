@@ -57,7 +57,7 @@ class SpareSegment::Preparation {
   [[nodiscard]] Result<std::unique_ptr<File>> Complete() {
     const std::lock_guard lock(mutex_);
     is_disowned_ = true;
-    if (const Status made = MakeUntil(bytes_); !made) return tl::unexpected(made.error());
+    if (const Status made = MakeUntil(bytes_); !made) return std::unexpected(made.error());
     return std::move(file_);
   }
 
@@ -95,7 +95,7 @@ class SpareSegment::Preparation {
     }
     if (TakeOld()) return {};
     auto created = files_.Open(paths_.temporary, OpenMode::kCreate);
-    if (!created) return tl::unexpected(created.error());
+    if (!created) return std::unexpected(created.error());
     file_ = std::move(*created);
     return file_->Reserve(bytes_);
   }

@@ -15,7 +15,7 @@ namespace {
 
 Status EnsureDirectory(FileSystem& files, const std::string& path) {
   const auto status = files.Stat(path);
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   if (status->kind == FileKind::kDirectory) return {};
   if (status->kind != FileKind::kNone) {
     return Fail(ErrorCode::kPrecondition, path + " exists and is not a directory");
@@ -30,7 +30,7 @@ Status WriteSnapshot(SnapshotStore& snapshots, RaftId self, LogIndex index, Term
   meta.term = term;
   meta.configuration.voters = {self};
   auto writer = snapshots.Create(meta);
-  if (!writer) return tl::unexpected(writer.error());
+  if (!writer) return std::unexpected(writer.error());
   if (Status written =
           state.WriteTo([&](std::string_view bytes) { return (*writer)->Append(bytes); });
       !written) {
@@ -66,12 +66,13 @@ struct FilesRead {
 /// Without opening the log: that would begin one where there is none, and a member that has
 /// forgotten its votes would start again.
 Result<FilesRead> ReadFiles(FileSystem& files, const std::string& directory) {
-  if (Status made = EnsureDirectories(files, directory); !made) return tl::unexpected(made.error());
+  if (Status made = EnsureDirectories(files, directory); !made)
+    return std::unexpected(made.error());
   auto snapshots = FileSnapshotStore::Load(files, JoinPath(directory, kSnapshotDirectoryName));
-  if (!snapshots) return tl::unexpected(snapshots.error());
+  if (!snapshots) return std::unexpected(snapshots.error());
   const SnapshotMeta newest = (*snapshots)->newest().value_or(SnapshotMeta{});
   auto log = RecoverLog(files, JoinPath(directory, kLogDirectoryName), newest.index, newest.term);
-  if (!log) return tl::unexpected(log.error());
+  if (!log) return std::unexpected(log.error());
   return FilesRead{std::move(*snapshots), newest, std::move(*log)};
 }
 
@@ -86,13 +87,13 @@ bool HasRun(const FilesRead& read) {
 Result<MemberFiles> OpenMemberFiles(FileSystem& files, const std::string& directory,
                                     const MemberFileOptions& options) {
   if (Status made = EnsureDirectories(files, directory); !made) {
-    return tl::unexpected(made.error());
+    return std::unexpected(made.error());
   }
   auto snapshots = FileSnapshotStore::Load(files, JoinPath(directory, kSnapshotDirectoryName));
-  if (!snapshots) return tl::unexpected(snapshots.error());
+  if (!snapshots) return std::unexpected(snapshots.error());
   const SnapshotMeta newest = (*snapshots)->newest().value_or(SnapshotMeta{});
   auto log = OpenLog(files, directory, options, newest.index, newest.term);
-  if (!log) return tl::unexpected(log.error());
+  if (!log) return std::unexpected(log.error());
   MemberFiles out;
   out.snapshots = std::move(*snapshots);
   out.log = std::move(log->log);
@@ -102,7 +103,7 @@ Result<MemberFiles> OpenMemberFiles(FileSystem& files, const std::string& direct
 
 Result<bool> HasMemberRun(FileSystem& files, const std::string& directory) {
   const auto read = ReadFiles(files, directory);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   return HasRun(*read);
 }
 
@@ -113,14 +114,14 @@ Status BootstrapMemberFiles(FileSystem& files, const std::string& directory, Raf
   options.nonce = nonce;
   options.segment_bytes = segment_bytes;
   const auto read = ReadFiles(files, directory);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   // Our own first step, cut off before the second, leaves a snapshot at index 1 and no entries.
   if (HasRun(*read) || read->newest.index > LogIndex(1))
     return Fail(ErrorCode::kExists, "a member has already run in " + directory);
   if (Status written = WriteSnapshot(*read->snapshots, self, LogIndex(1), Term(1), state); !written)
     return written;
   auto log = OpenLog(files, directory, options, LogIndex(1), Term(1));
-  if (!log) return tl::unexpected(log.error());
+  if (!log) return std::unexpected(log.error());
   LogWrite first;
   first.hard_state = HardState{Term(1), RaftId(), LogIndex(1)};
   Status outcome = Fail(ErrorCode::kInternal, "the log writer did not respond");
@@ -131,7 +132,7 @@ Status BootstrapMemberFiles(FileSystem& files, const std::string& directory, Raf
 Result<StoppedMember> ReadStoppedMember(FileSystem& files, const std::string& directory,
                                         StateMachine& state_machine) {
   const auto read = ReadFiles(files, directory);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   const RecoveredLog& log = read->log.recovered;
   StoppedMember out;
   out.snapshot = read->newest;
@@ -141,11 +142,11 @@ Result<StoppedMember> ReadStoppedMember(FileSystem& files, const std::string& di
   out.last_term = out.snapshot.term;
   out.known_commit = std::max(log.hard_state.commit, out.snapshot.index);
   const auto reader = read->snapshots->Open(out.snapshot.index, out.snapshot.term);
-  if (!reader) return tl::unexpected(reader.error());
+  if (!reader) return std::unexpected(reader.error());
   if (Status restored = state_machine.RestoreSnapshot(
           out.snapshot.index, out.snapshot.term, [&reader = **reader] { return reader.Next(); });
       !restored) {
-    return tl::unexpected(restored.error());
+    return std::unexpected(restored.error());
   }
   for (const StoredEntry& entry : log.entries) {
     out.last_index = entry.index;
@@ -165,7 +166,7 @@ Status WriteLoneSnapshot(FileSystem& files, const std::string& directory, RaftId
                          LogIndex index, Term term, const StateCapture& state) {
   const auto snapshots =
       FileSnapshotStore::Load(files, JoinPath(directory, kSnapshotDirectoryName));
-  if (!snapshots) return tl::unexpected(snapshots.error());
+  if (!snapshots) return std::unexpected(snapshots.error());
   return WriteSnapshot(**snapshots, self, index, term, state);
 }
 

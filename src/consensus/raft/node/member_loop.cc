@@ -20,7 +20,7 @@ Result<std::unique_ptr<MemberLoop>> MemberLoop::Open(const RaftNodeOptions& opti
                                                      PublishedStatus& published) {
   std::unique_ptr<MemberLoop> member(
       new MemberLoop(options, environment, std::move(loop), inbox, published));
-  if (Status started = member->Start(); !started) return tl::unexpected(started.error());
+  if (Status started = member->Start(); !started) return std::unexpected(started.error());
   return member;
 }
 
@@ -42,7 +42,7 @@ MemberLoop::~MemberLoop() = default;
 Status MemberLoop::Start() {
   Result<MemberFiles> files =
       OpenMemberFiles(environment_.files, options_.directory, FileOptions());
-  if (!files) return tl::unexpected(files.error());
+  if (!files) return std::unexpected(files.error());
   files_ = std::move(*files);
   TcpTransportOptions transport;
   transport.group = options_.group;
@@ -69,7 +69,7 @@ Status MemberLoop::Start() {
     RunWithPulse(work, send, options_.election_timeout / kElectionTicks * kHeartbeatTicks);
   };
   auto created = RaftCore::Create(CoreOptions(), core, std::move(files_.recovered));
-  if (!created) return tl::unexpected(created.error());
+  if (!created) return std::unexpected(created.error());
   core_ = std::move(*created);
   transport_->SetPeerAddresses(options_.peers);
   Publish();

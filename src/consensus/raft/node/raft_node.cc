@@ -21,7 +21,7 @@ void Ignore(const Status&) {}
 Result<std::unique_ptr<RaftNode>> RaftNode::Start(const RaftNodeOptions& options,
                                                   const RaftNodeEnvironment& environment) {
   auto loop = EventLoop::Create(environment.clock);
-  if (!loop) return tl::unexpected(loop.error());
+  if (!loop) return std::unexpected(loop.error());
   std::unique_ptr<RaftNode> node(new RaftNode(options, environment, std::move(*loop)));
   std::promise<Status> started;
   node->thread_ = std::make_unique<Thread>("raft", [&started, raw = node.get()] {
@@ -29,7 +29,7 @@ Result<std::unique_ptr<RaftNode>> RaftNode::Start(const RaftNodeOptions& options
   });
   if (Status status = started.get_future().get(); !status) {
     node->thread_.reset();
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   }
   return node;
 }
@@ -47,7 +47,7 @@ RaftNode::~RaftNode() { Stop({}); }
 void RaftNode::Run(const std::function<void(Status)>& started) {
   auto member = MemberLoop::Open(options_, environment_, loop_, *inbox_, *published_);
   if (!member) {
-    started(tl::unexpected(member.error()));
+    started(std::unexpected(member.error()));
     return;
   }
   started({});
@@ -87,7 +87,7 @@ void RaftNode::Submit(Waiting waiting, Error (*too_many)()) {
     case Inbox::Verdict::kTaken:
       return loop_->Wake();
     case Inbox::Verdict::kFull:
-      return waiting.done(tl::unexpected(too_many()));
+      return waiting.done(std::unexpected(too_many()));
     case Inbox::Verdict::kClosed:
       return waiting.done(Fail(ErrorCode::kClosed, "the member has stopped"));
   }

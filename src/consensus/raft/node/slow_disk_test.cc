@@ -134,7 +134,7 @@ TEST_F(RaftNodeTest, ASlowFollowerWritesWhatHasPiledUpAtOnce) {
   for (std::size_t i = 0; i < kCommands; ++i) {
     const Status ordered = Ask([&](StatusDone done) {
       leads.node->Propose("one by one", [done = std::move(done)](const Result<Ordered>& outcome) {
-        done(outcome ? Status{} : tl::unexpected(outcome.error()));
+        done(outcome ? Status{} : std::unexpected(outcome.error()));
       });
     });
     EXPECT_TRUE(ordered.has_value());

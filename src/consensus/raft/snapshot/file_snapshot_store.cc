@@ -22,7 +22,7 @@ namespace {
 Result<std::vector<SnapshotPosition>> ListSnapshots(FileSystem& files,
                                                     const std::string& directory) {
   const auto listed = files.List(directory);
-  if (!listed) return tl::unexpected(listed.error());
+  if (!listed) return std::unexpected(listed.error());
   std::vector<SnapshotPosition> out;
   for (const DirectoryEntry& entry : *listed) {
     if (const auto position = ParseSnapshotName(entry.name)) out.push_back(*position);
@@ -149,17 +149,17 @@ Result<std::unique_ptr<FileSnapshotStore>> FileSnapshotStore::Load(FileSystem& f
       new FileSnapshotStore(std::make_shared<Shared>(files, std::move(directory))));
   Shared& shared = *store->shared_;
   const auto positions = ListSnapshots(files, shared.directory);
-  if (!positions) return tl::unexpected(positions.error());
+  if (!positions) return std::unexpected(positions.error());
   if (!positions->empty()) {
     const SnapshotPosition newest = positions->back();
     auto reader = store->Open(newest.index, newest.term);
-    if (!reader) return tl::unexpected(reader.error());
+    if (!reader) return std::unexpected(reader.error());
     auto chunk = (*reader)->Next();
     while (chunk && !chunk->empty()) chunk = (*reader)->Next();
-    if (!chunk) return tl::unexpected(chunk.error());
+    if (!chunk) return std::unexpected(chunk.error());
     // A snapshot whose name is not durable yet must not be answered for.
     if (auto synced = files.SyncDirectory(shared.directory); !synced) {
-      return tl::unexpected(synced.error());
+      return std::unexpected(synced.error());
     }
     shared.Publish((*reader)->meta(), (*reader)->size());
   }
@@ -189,17 +189,17 @@ Result<std::unique_ptr<SnapshotWriter>> FileSnapshotStore::Create(const Snapshot
   if (!file) {
     const std::lock_guard lock(shared_->mutex);
     shared_->temporaries.erase(temporary);
-    return tl::unexpected(file.error());
+    return std::unexpected(file.error());
   }
   auto writer = std::make_unique<Writer>(shared_, meta, temporary, std::move(*file));
-  if (auto begun = writer->Begin(); !begun) return tl::unexpected(begun.error());
+  if (auto begun = writer->Begin(); !begun) return std::unexpected(begun.error());
   return writer;
 }
 
 Result<std::unique_ptr<SnapshotReader>> FileSnapshotStore::Open(LogIndex index, Term term) {
   const std::string path = shared_->PathOf({index, term});
   auto reader = SnapshotFileReader::Open(shared_->files, path);
-  if (!reader) return tl::unexpected(reader.error());
+  if (!reader) return std::unexpected(reader.error());
   const SnapshotMeta& meta = (*reader)->meta();
   if (meta.index != index || meta.term != term) {
     return Fail(ErrorCode::kCorrupt,

@@ -45,7 +45,7 @@ std::string StateOf(std::uint64_t index, std::size_t size) {
 
 Status Save(SnapshotStore& store, std::uint64_t index, const std::string& state) {
   auto writer = store.Create(MetaOf(index));
-  if (!writer) return tl::unexpected(writer.error());
+  if (!writer) return std::unexpected(writer.error());
   const std::size_t half = state.size() / 2;
   Status status = (*writer)->Append(std::string_view(state).substr(0, half));
   if (status) status = (*writer)->Append(std::string_view(state).substr(half));
@@ -57,7 +57,7 @@ Result<std::string> ReadAll(SnapshotReader& reader) {
   std::string out;
   auto chunk = reader.Next();
   for (; chunk && !chunk->empty(); chunk = reader.Next()) out += *chunk;
-  if (!chunk) return tl::unexpected(chunk.error());
+  if (!chunk) return std::unexpected(chunk.error());
   return out;
 }
 

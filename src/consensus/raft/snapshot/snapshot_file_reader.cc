@@ -10,18 +10,18 @@ namespace almanac::consensus::raft {
 Result<std::unique_ptr<SnapshotFileReader>> SnapshotFileReader::Open(FileSystem& files,
                                                                      const std::string& path) {
   auto file = files.Open(path, OpenMode::kRead);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   std::unique_ptr<SnapshotFileReader> reader(new SnapshotFileReader(std::move(*file)));
-  if (auto read = reader->ReadEnds(); !read) return tl::unexpected(read.error());
+  if (auto read = reader->ReadEnds(); !read) return std::unexpected(read.error());
   return reader;
 }
 
 Status SnapshotFileReader::ReadEnds() {
   const auto size = file_->Size();
-  if (!size) return tl::unexpected(size.error());
+  if (!size) return std::unexpected(size.error());
   if (*size < kSnapshotPreambleBytes + kSnapshotTrailerBytes) return Corrupt(0, "it is cut off");
   const auto preamble = Read(0, kSnapshotPreambleBytes);
-  if (!preamble) return tl::unexpected(preamble.error());
+  if (!preamble) return std::unexpected(preamble.error());
   const auto length = SnapshotHeaderLength(*preamble);
   if (!length && length.error().code == ErrorCode::kCorrupt) {
     return Corrupt(0, length.error().message);
@@ -34,12 +34,12 @@ Status SnapshotFileReader::ReadEnds() {
   end_ = *size - kSnapshotTrailerBytes;
   if (*length > end_) return Corrupt(0, "it is cut off");
   const auto bytes = Read(0, *length);
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   auto header = DecodeSnapshotHeader(*bytes);
   if (!header) return Corrupt(0, header.error().message);
   header_ = std::move(*header);
   const auto trailer = Read(end_, kSnapshotTrailerBytes);
-  if (!trailer) return tl::unexpected(trailer.error());
+  if (!trailer) return std::unexpected(trailer.error());
   const auto state_bytes = DecodeSnapshotTrailer(*trailer, header_.checksum);
   if (!state_bytes) return Corrupt(end_, "its end is damaged or cut off");
   state_bytes_ = *state_bytes;
@@ -54,7 +54,7 @@ Result<std::string_view> SnapshotFileReader::Next() {
   }
   if (end_ - offset_ < kChunkHeaderBytes) return Corrupt(offset_, "a chunk is cut off");
   const auto head = Read(offset_, kChunkHeaderBytes);
-  if (!head) return tl::unexpected(head.error());
+  if (!head) return std::unexpected(head.error());
   const ChunkHeader header = DecodeChunkHeader(*head);
   const std::uint64_t begin = offset_ + kChunkHeaderBytes;
   if (header.bytes == 0 || header.bytes > limits::kSnapshotChunkBytes ||
@@ -62,7 +62,7 @@ Result<std::string_view> SnapshotFileReader::Next() {
     return Corrupt(offset_, "a chunk has an invalid length");
   }
   auto chunk = Read(begin, header.bytes);
-  if (!chunk) return tl::unexpected(chunk.error());
+  if (!chunk) return std::unexpected(chunk.error());
   if (!IsChunkWhole(header, *chunk, number_, header_.checksum)) {
     return Corrupt(offset_, "chunk " + std::to_string(number_) + " is damaged");
   }
@@ -76,13 +76,13 @@ Result<std::string_view> SnapshotFileReader::Next() {
 Result<std::string> SnapshotFileReader::Read(std::uint64_t offset, std::uint64_t size) {
   std::string bytes(static_cast<std::size_t>(size), '\0');
   const auto read = file_->ReadAt(offset, bytes);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   if (*read != size) return Corrupt(offset, "it is cut off");
   return bytes;
 }
 
-tl::unexpected<Error> SnapshotFileReader::Corrupt(std::uint64_t offset,
-                                                  const std::string& what) const {
+std::unexpected<Error> SnapshotFileReader::Corrupt(std::uint64_t offset,
+                                                   const std::string& what) const {
   return Fail(ErrorCode::kCorrupt, file_->path() + ": offset " + std::to_string(offset) + ": " +
                                        what + "; " + std::string(kRejoinAdvice));
 }

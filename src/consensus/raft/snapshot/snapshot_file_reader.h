@@ -35,7 +35,7 @@ class SnapshotFileReader final : public SnapshotReader {
   [[nodiscard]] Status ReadEnds();
   /// Exactly `size` bytes at `offset`, or an error.
   [[nodiscard]] Result<std::string> Read(std::uint64_t offset, std::uint64_t size);
-  [[nodiscard]] tl::unexpected<Error> Corrupt(std::uint64_t offset, const std::string& what) const;
+  [[nodiscard]] std::unexpected<Error> Corrupt(std::uint64_t offset, const std::string& what) const;
 
   std::unique_ptr<File> file_;
   SnapshotHeader header_;

@@ -15,7 +15,7 @@ constexpr std::string_view kEndMagic = "PNSNAMLA";
 constexpr std::size_t kChecksumBytes = 4;
 constexpr std::size_t kTrailerChecksumAt = 12;
 
-tl::unexpected<Error> Corrupt(std::string what) {
+std::unexpected<Error> Corrupt(std::string what) {
   return Fail(ErrorCode::kCorrupt, "the header of this snapshot " + std::move(what));
 }
 
@@ -73,7 +73,7 @@ Result<std::uint64_t> SnapshotHeaderLength(std::string_view preamble) {
 
 Result<SnapshotHeader> DecodeSnapshotHeader(std::string_view bytes) {
   const auto length = SnapshotHeaderLength(bytes);
-  if (!length) return tl::unexpected(length.error());
+  if (!length) return std::unexpected(length.error());
   if (bytes.size() != *length) return Corrupt("is cut off");
   SnapshotHeader header;
   header.checksum = SnapshotSeed(bytes);

@@ -61,7 +61,7 @@ void Dial::LookUp(const std::string& address) {
     });
   };
   const Result<HostPort> at = ParseHostPort(address);
-  if (!at) return answer(tl::unexpected(at.error()));
+  if (!at) return answer(std::unexpected(at.error()));
   host_ = at->host.empty() ? "localhost" : at->host;
   if (const auto numeric = ParseNumeric(*at)) return answer(std::vector{*numeric});
   // Who waited too long for its turn has been given up, and asks again.
@@ -75,7 +75,7 @@ void Dial::LookUp(const std::string& address) {
 
 void Dial::OnAddresses(Result<std::vector<SocketAddress>> addresses) {
   if (!done_) return;
-  if (!addresses) return Finish({tl::unexpected(addresses.error()), std::nullopt});
+  if (!addresses) return Finish({std::unexpected(addresses.error()), std::nullopt});
   addresses_ = std::move(*addresses);
   TryNext(Error{ErrorCode::kUnavailable, "the name has no address"});
 }
@@ -102,7 +102,7 @@ void Dial::TryNext(Error why_not_the_last) {
     }
     why_not_the_last = watched.error();
   }
-  Finish({tl::unexpected(std::move(why_not_the_last)), std::nullopt,
+  Finish({std::unexpected(std::move(why_not_the_last)), std::nullopt,
           closed_ports_ > 0 && closed_ports_ == tried_addresses_});
 }
 
@@ -158,7 +158,7 @@ void Dial::BeginHandshake() {
 
 void Dial::OnHandshakeReady() {
   const Result<HandshakeStep> step = io_.Drive(*stream_, *handshake_);
-  if (!step) return Finish({tl::unexpected(step.error()), std::nullopt});
+  if (!step) return Finish({std::unexpected(step.error()), std::nullopt});
   switch (*step) {
     case HandshakeStep::kNeedBytes:
       return;

@@ -118,7 +118,7 @@ bool BeginsLikePeer(std::string_view first_bytes) {
 
 Result<GroupId> GroupId::FromHex(std::string_view hex) {
   auto raw = HexDecode(hex);
-  if (!raw) return tl::unexpected(raw.error());
+  if (!raw) return std::unexpected(raw.error());
   GroupId id;
   if (raw->size() != id.bytes.size()) {
     return Fail(ErrorCode::kInvalid, "a group id has 32 hexadecimal digits");

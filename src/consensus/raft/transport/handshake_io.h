@@ -25,7 +25,7 @@ class HandshakeIo {
   [[nodiscard]] Result<HandshakeStep> Drive(ByteStream& stream, Handshake& handshake) {
     for (;;) {
       if (Status sent = Send(stream, handshake.TakeOutput()); !sent) {
-        return tl::unexpected(sent.error());
+        return std::unexpected(sent.error());
       }
       std::array<char, kReadMax> into;
       const std::size_t missing = handshake.needed() - partial_.size();
@@ -40,7 +40,7 @@ class HandshakeIo {
       const HandshakeStep step = handshake.Feed(whole);
       if (step == HandshakeStep::kNeedBytes) continue;
       if (Status sent = Send(stream, handshake.TakeOutput()); !sent) {
-        return tl::unexpected(sent.error());
+        return std::unexpected(sent.error());
       }
       return step;
     }

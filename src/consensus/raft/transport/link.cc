@@ -29,7 +29,7 @@ Result<std::shared_ptr<Link>> Link::Open(EventLoop& loop, std::unique_ptr<ByteSt
   });
   if (!watched) {
     link->stream_.reset();
-    return tl::unexpected(watched.error());
+    return std::unexpected(watched.error());
   }
   link->Flush();
   if (link->stream_->HasPending()) {

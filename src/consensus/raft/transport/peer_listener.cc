@@ -43,16 +43,16 @@ Result<std::unique_ptr<PeerListener>> PeerListener::Open(
   Result<UniqueFd> socket = ListenTcp(*at);
   if (!socket) return Annotate(socket.error(), "raft address");
   const Result<SocketAddress> local = LocalAddress(socket->get());
-  if (!local) return tl::unexpected(local.error());
+  if (!local) return std::unexpected(local.error());
   auto loop = EventLoop::Create(clock);
-  if (!loop) return tl::unexpected(loop.error());
+  if (!loop) return std::unexpected(loop.error());
   std::unique_ptr<PeerListener> listener(
       new PeerListener(std::move(*loop), std::move(*socket), local->port(),
                        PeerSecret(shared_secret, previous_secrets), random, std::move(tls)));
   PeerListener* self = listener.get();
   const Status watched = self->loop_->Watch(self->socket_.get(), Readiness::kReadable,
                                             [self](Readiness) { self->OnAcceptable(); });
-  if (!watched) return tl::unexpected(watched.error());
+  if (!watched) return std::unexpected(watched.error());
   self->thread_ = std::make_unique<Thread>("raft-accept", [self] { self->loop_->Run(); });
   return listener;
 }

@@ -28,7 +28,7 @@ Result<std::shared_ptr<SnapshotReceiver>> SnapshotReceiver::Start(
     if (const auto self = weak.lock()) self->Over();
   };
   auto link = Link::Open(loop, std::move(stream), FrameQueue(), std::move(events));
-  if (!link) return tl::unexpected(link.error());
+  if (!link) return std::unexpected(link.error());
   receiver->link_ = std::move(*link);
   return receiver;
 }
@@ -74,7 +74,7 @@ bool SnapshotReceiver::OnBegin(std::string_view payload) {
   begin_ = *begin;
   Enqueue({[&store = store_, meta = begin->meta](Writing& writing) -> Status {
     auto writer = store.Create(meta);
-    if (!writer) return tl::unexpected(writer.error());
+    if (!writer) return std::unexpected(writer.error());
     writing.writer = std::move(*writer);
     return {};
   }});

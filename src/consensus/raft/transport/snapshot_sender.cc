@@ -54,7 +54,7 @@ void SnapshotSender::Connect() {
 
 void SnapshotSender::OnDialled(DialOutcome outcome) {
   dial_.reset();
-  if (!outcome.stream) return Finish(tl::unexpected(outcome.stream.error()));
+  if (!outcome.stream) return Finish(std::unexpected(outcome.stream.error()));
   NoteProgress();
   // The system, too, gives up on who takes nothing; a disk may need longer than other peers.
   SetUserTimeout((*outcome.stream)->fd(),
@@ -66,7 +66,7 @@ void SnapshotSender::OnDialled(DialOutcome outcome) {
     return self != nullptr && self->OnFrame(frame);
   };
   events.on_closed = [weak](const Error& why) {
-    if (const auto self = weak.lock()) self->Finish(tl::unexpected(why));
+    if (const auto self = weak.lock()) self->Finish(std::unexpected(why));
   };
   events.on_drained = [weak] {
     if (const auto self = weak.lock()) {
@@ -76,7 +76,7 @@ void SnapshotSender::OnDialled(DialOutcome outcome) {
   };
   auto link =
       Link::Open(*environment_.loop, std::move(*outcome.stream), FrameQueue(), std::move(events));
-  if (!link) return Finish(tl::unexpected(link.error()));
+  if (!link) return Finish(std::unexpected(link.error()));
   link_ = std::move(*link);
   ReadNext();
 }
@@ -95,12 +95,12 @@ void SnapshotSender::ReadNext() {
                      term = job_.meta.term]() -> Status {
     if (reading->reader == nullptr) {
       auto opened = store.Open(index, term);
-      if (!opened) return tl::unexpected(opened.error());
+      if (!opened) return std::unexpected(opened.error());
       reading->reader = std::move(*opened);
       return {};
     }
     const Result<std::string_view> chunk = reading->reader->Next();
-    if (!chunk) return tl::unexpected(chunk.error());
+    if (!chunk) return std::unexpected(chunk.error());
     reading->chunk.assign(*chunk);
     return {};
   };

@@ -170,7 +170,7 @@ Status TcpTransport::OpenIncoming(Incoming& incoming, const Hello& hello,
     callbacks.on_over = [this, key] { CloseIncoming(key); };
     auto receiver = SnapshotReceiver::Start(*dialling_.loop, std::move(stream), snapshots_,
                                             background_, std::move(callbacks));
-    if (!receiver) return tl::unexpected(receiver.error());
+    if (!receiver) return std::unexpected(receiver.error());
     incoming.receiver = std::move(*receiver);
     return {};
   }
@@ -189,7 +189,7 @@ Status TcpTransport::OpenIncoming(Incoming& incoming, const Hello& hello,
     CloseIncoming(key);
   };
   auto link = Link::Open(*dialling_.loop, std::move(stream), FrameQueue(), std::move(events));
-  if (!link) return tl::unexpected(link.error());
+  if (!link) return std::unexpected(link.error());
   incoming.link = std::move(*link);
   return {};
 }

@@ -47,7 +47,7 @@ Status CheckSizes(const model::Command& command) {
 }
 
 Guarded KeepAnAdmin(const Call& call, const std::string& user) {
-  if (const Status leads = CheckLeads(call); !leads) return tl::unexpected(leads.error());
+  if (const Status leads = CheckLeads(call); !leads) return std::unexpected(leads.error());
   const ApiContext& context = call.context();
   const auto removal = context.admin_removals->Begin(context.store, user);
   if (removal.leaves_no_admin && removal.has_other_users) {
@@ -117,7 +117,7 @@ Guarded GuardCommand(const Call& call) {
   // The store refuses bytes that are no command, with the reason.
   const auto type = wire::DecodeCommandType(body, wire::Source::kClient);
   if (type == model::SetData::kType) {
-    return call.context().store.CheckFloor().map([] { return std::shared_ptr<void>(); });
+    return call.context().store.CheckFloor().transform([] { return std::shared_ptr<void>(); });
   }
   if (!type || !NeedsGuard(call, *type)) return {};
   const auto command = wire::DecodeCommand(body, wire::Source::kClient);
@@ -130,7 +130,7 @@ Guarded GuardCommand(const Call& call) {
   }
   const auto* query = std::get_if<model::CreateContinuousQuery>(&*command);
   const Status checked = query != nullptr ? CheckQuery(call, *query) : CheckSizes(*command);
-  if (!checked) return tl::unexpected(checked.error());
+  if (!checked) return std::unexpected(checked.error());
   return {};
 }
 

@@ -40,7 +40,7 @@ Result<model::Permissions> ReadPermissionMap(const json::value& value) {
   model::Permissions permissions;
   for (const auto& scope : value.get_object()) {
     const auto names = ReadNameList(scope.value(), "each member of \"permissions\"");
-    if (!names) return tl::unexpected(names.error());
+    if (!names) return std::unexpected(names.error());
     model::PermissionBits bits = 0;
     for (const std::string& name : *names) {
       if (name == "NoPermissions") continue;  // Chronograf offers it beside the real ones.
@@ -77,16 +77,16 @@ Result<UserOperation::Subject> ReadSubject(const json::object& fields, bool is_u
   UserOperation::Subject subject;
   Status read = http::ReadJsonText(fields, "name", &subject.name);
   if (read && is_user) read = ReadUserFields(fields, subject);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   if (const json::value* value = http::FindJsonKey(fields, "permissions")) {
     auto permissions = ReadPermissionMap(*value);
-    if (!permissions) return tl::unexpected(permissions.error());
+    if (!permissions) return std::unexpected(permissions.error());
     subject.permissions = std::move(*permissions);
   }
   const std::string members_key = is_user ? "roles" : "users";
   if (const json::value* value = http::FindJsonKey(fields, members_key)) {
     auto members = ReadNameList(*value, "\"" + members_key + "\"");
-    if (!members) return tl::unexpected(members.error());
+    if (!members) return std::unexpected(members.error());
     subject.members = std::move(*members);
   }
   return subject;
@@ -106,13 +106,13 @@ std::optional<std::string> KeyBesides(const json::object& fields,
 
 Result<UserOperation> ParseUserOperation(std::string_view body, std::string_view subject_key) {
   auto value = http::ReadFirstJson(body, kNotJson);
-  if (!value) return tl::unexpected(value.error());
+  if (!value) return std::unexpected(value.error());
   UserOperation out;
   if (value->is_null()) return out;
   if (!value->is_object()) return Fail(ErrorCode::kInvalid, "body is not a JSON object");
   const json::object& object = value->get_object();
   if (const Status read = http::ReadJsonText(object, "action", &out.action); !read) {
-    return tl::unexpected(read.error());
+    return std::unexpected(read.error());
   }
   const json::value* subject = http::FindJsonKey(object, subject_key);
   if (subject == nullptr) return out;
@@ -120,7 +120,7 @@ Result<UserOperation> ParseUserOperation(std::string_view body, std::string_view
     return Fail(ErrorCode::kInvalid, "\"" + std::string(subject_key) + "\" must be an object");
   }
   auto read = ReadSubject(subject->get_object(), subject_key == "user");
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   out.subject = std::move(*read);
   out.further_key = KeyBesides(subject->get_object(), {"name", "password", "hash"});
   if (!out.further_key) out.further_key = KeyBesides(object, {"action", subject_key});

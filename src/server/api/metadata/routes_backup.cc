@@ -26,12 +26,12 @@ Result<store::Executed> RestoreWithExtras(const Call& call) {
   auto backup = wire::DecodeBackup(call.request().body, origin);
   if (!backup) return Fail(ErrorCode::kInvalid, backup.error().message);
   if (const Status fits = wire::CheckFitsLog(*backup, origin); !fits) {
-    return tl::unexpected(fits.error());
+    return std::unexpected(fits.error());
   }
   auto& [state, extras] = *backup;
   for (const model::Command& command : extras) {
     const Status open = store.CheckFeature(model::RequiredLevel(command));
-    if (!open) return tl::unexpected(open.error());
+    if (!open) return std::unexpected(open.error());
   }
   model::RemoveInheritedGrants(state, extras);
   const auto execute = [&](const model::Command& command) {

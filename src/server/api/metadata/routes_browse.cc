@@ -238,8 +238,8 @@ boost::json::object MappedShardJson(const MappedShard& mapped,
   for (const model::ShardOwner owner : mapped.shard->owners) {
     const supervisor::DataNodeReport* node = census.Find(owner.node_id);
     if (node == nullptr) continue;
-    const bool is_down = std::ranges::count(standing.down, owner.node_id) > 0;
-    const bool is_missing = std::ranges::count(standing.missing, owner.node_id) > 0;
+    const bool is_down = std::ranges::contains(standing.down, owner.node_id);
+    const bool is_missing = std::ranges::contains(standing.missing, owner.node_id);
     boost::json::value bytes;
     if (const auto listed = census.BytesOf(owner.node_id, mapped.shard->id)) bytes = *listed;
     owners.push_back(boost::json::object{

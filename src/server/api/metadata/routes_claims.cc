@@ -38,7 +38,7 @@ Result<bool> AcquireOrRenewClaim(const CallPtr& call, const std::string& databas
       const auto taken = store::ExecuteAndWait(store, call->context().clock, claim, call->origin());
       if (taken) return !wants_own;
       // Rejected: another `restore -merge` has just taken the slot.
-      if (taken.error().code != ErrorCode::kRejected) return tl::unexpected(taken.error());
+      if (taken.error().code != ErrorCode::kRejected) return std::unexpected(taken.error());
     }
   }
   return Fail(ErrorCode::kPrecondition, "too many merges into this database are running");

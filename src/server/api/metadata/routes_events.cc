@@ -58,7 +58,7 @@ Result<EventQuery> ParseEventQuery(Call& call) {
   }
   if (const std::string text = call.Parameter("since"); !text.empty()) {
     const auto since = ParseSince(text, call.context().clock.WallNow());
-    if (!since) return tl::unexpected(since.error());
+    if (!since) return std::unexpected(since.error());
     query.filter.since = *since;
   }
   const auto wait = ParseGoDuration(form.Get("wait").value_or("0s"));

@@ -63,7 +63,7 @@ void GiveUpShards(const CallPtr& call) {
   for (const auto word : std::views::split(list, ',')) {
     shards.emplace_back(ParseUnsigned(std::string_view(word.begin(), word.end())).value_or(0));
   }
-  if (std::ranges::count(shards, ShardId()) > 0 || shards.size() > model::kTasksPerJobMax ||
+  if (std::ranges::contains(shards, ShardId()) || shards.size() > model::kTasksPerJobMax ||
       parameters.Flag("all") != shards.empty()) {
     parameters.Reject("give either 'all=true', or 'shards' with up to 50000 ids between commas");
   }

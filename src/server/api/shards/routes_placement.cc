@@ -140,7 +140,7 @@ std::vector<NodeId> ReadHomes(const model::Cluster& cluster, const std::string& 
                          "\"; see `show`");
       break;
     }
-    if (std::ranges::count(homes, node->id) > 0) {
+    if (std::ranges::contains(homes, node->id)) {
       parameters->Reject("'on' names " + node->tcp_address + " twice");
       break;
     }

@@ -55,7 +55,7 @@ void OrderStrays(const CallPtr& call, supervisor::OrderKind kind) {
     shards.emplace_back(ParseUnsigned(std::string_view(word.begin(), word.end())).value_or(0));
   }
   // An empty list must not select every copy.
-  if (std::ranges::count(shards, ShardId()) > 0 || (parameters.Has("shards") && shards.empty())) {
+  if (std::ranges::contains(shards, ShardId()) || (parameters.Has("shards") && shards.empty())) {
     parameters.Reject("'shards' must be shard ids, separated by commas");
   }
   SubmitOrder(call, &parameters, std::move(order));

@@ -86,7 +86,7 @@ Result<MetaNodeAddress> Admission::JoinBounded(const std::string& address,
   std::unique_lock founding(founding_, std::defer_lock);
   if (member_.IsUnjoined()) founding.lock();
   const auto claim = AwaitClaim();
-  if (!claim) return tl::unexpected(claim.error());
+  if (!claim) return std::unexpected(claim.error());
   const bool claimed = *claim;
   const ClaimGuard guard(member_, claimed);
   if (!claimed && founding.owns_lock()) founding.unlock();
@@ -95,10 +95,10 @@ Result<MetaNodeAddress> Admission::JoinBounded(const std::string& address,
     return member_.is_stopping() || member_.IsUnjoined() || !member_.LeaderAddress().raft.empty();
   }));
   const auto remote = peers_.GetStatus(address, clock_.Now() + kStatusTimeout);
-  if (!remote) return tl::unexpected(remote.error());
+  if (!remote) return std::unexpected(remote.error());
   if (const Status own = CheckIsWhoItSays(address, *remote); !own)
-    return tl::unexpected(own.error());
-  if (const Status fit = CheckNode(address, *remote); !fit) return tl::unexpected(fit.error());
+    return std::unexpected(own.error());
+  if (const Status fit = CheckNode(address, *remote); !fit) return std::unexpected(fit.error());
   if (!claimed) return AddMember(*remote, origin);
   auto founded = Found(*remote, origin);
   if (founding.owns_lock()) founding.unlock();
@@ -185,7 +185,7 @@ Result<MetaNodeAddress> Admission::Found(const RemoteStatus& remote, const model
 
 Result<MetaNodeAddress> Admission::FoundAlone(const model::Origin& origin) {
   const MemberOptions& self = member_.options();
-  if (const Status founded = member_.Bootstrap(); !founded) return tl::unexpected(founded.error());
+  if (const Status founded = member_.Bootstrap(); !founded) return std::unexpected(founded.error());
   const bool serving = PollUntil(clock_, clock_.Now() + kChangeTimeout, kPollInterval,
                                  [&] { return member_.leadership().is_serving; });
   if (!serving)
@@ -210,7 +210,7 @@ Result<MetaNodeAddress> Admission::AddMember(const RemoteStatus& found,
     return Fail(ErrorCode::kNotLeader, "this node is not the leader");
   if (readmission_ != nullptr && NeedsReadmission(found)) {
     const Status back = readmission_->Request({found.http_address, found.raft_address});
-    if (!back) return tl::unexpected(back.error());
+    if (!back) return std::unexpected(back.error());
   }
   auto sequence = actions_.TakeSequence(kSequenceTimeout);
   // A removal from the same place may have begun while this waited.
@@ -227,10 +227,10 @@ Result<MetaNodeAddress> Admission::AddMember(const RemoteStatus& found,
     TellListed(*voter, *known);
     return *known;
   }
-  if (const Status free = CheckPlace(remote); !free) return tl::unexpected(free.error());
+  if (const Status free = CheckPlace(remote); !free) return std::unexpected(free.error());
 
   const Result<RaftId> id = voter ? Result<RaftId>(*voter) : Enrol(remote, sequence);
-  if (!id) return tl::unexpected(id.error());
+  if (!id) return std::unexpected(id.error());
   // It may have moved while it caught up.
   const MemberAddress member = AddressOf(*store_.view()->cluster, *id);
   const auto created = actions_.Execute(

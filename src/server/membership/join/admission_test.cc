@@ -352,7 +352,7 @@ TEST_F(MovedMember, IsRecordedWhileANewcomerCatchesUp) {
   peers.on_enlist = [&](const std::string&, const EnlistRequest& request) {
     if (request.step != EnlistStep::kMember) return Status{};
     const auto members = Move(RaftId(2), "n7:8091", "n7:8089");
-    moved = members ? Status{} : Status(tl::unexpected(members.error()));
+    moved = members ? Status{} : Status(std::unexpected(members.error()));
     return Status{};
   };
   ASSERT_TRUE(NewAdmission()->Join("n4:8091"));

@@ -84,7 +84,7 @@ Status Admission::FoundByPromises(const std::vector<RemoteStatus>& others) {
     const auto founded = FoundAlone();
     // Without a cluster here the promises are void; with one, the others are added to it.
     if (founded || !member_.IsUnjoined()) return {};
-    agreed = tl::unexpected(founded.error());
+    agreed = std::unexpected(founded.error());
   }
   request.step = EnlistStep::kRelease;
   static_cast<void>(member_.Enlist(request));

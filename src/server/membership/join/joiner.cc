@@ -220,7 +220,7 @@ Status Joiner::AskLeader() {
   Status done;
   if (member_.leadership().is_serving) {
     const auto listed = admission_.Join(self);
-    done = listed ? Status{} : Status(tl::unexpected(listed.error()));
+    done = listed ? Status{} : Status(std::unexpected(listed.error()));
   } else {
     const std::string leader = member_.LeaderAddress().http;
     if (leader.empty() || leader == self) return Fail(ErrorCode::kUnavailable, "no leader");

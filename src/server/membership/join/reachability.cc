@@ -88,7 +88,7 @@ Status CheckAnswers(const std::string& raft_address, const ResolveHost& resolve,
   Status last = Fail(ErrorCode::kPrecondition, "it is not a valid host:port");
   if (const auto parsed = http::ParseHostPort(raft_address); parsed) {
     const auto found = resolve(*parsed);
-    if (!found) last = tl::unexpected(found.error());
+    if (!found) last = std::unexpected(found.error());
     // Not all of what a name may resolve to: the caller has little time.
     const std::size_t tried = found ? std::min<std::size_t>(found->size(), 2) : 0;
     for (std::size_t i = 0; i < tried; ++i) {

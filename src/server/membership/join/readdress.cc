@@ -110,20 +110,20 @@ Result<std::vector<MemberAddress>> Admission::Readdress(const ReaddressRequest& 
                 "raft id " + std::to_string(to.id.value()) + " is not a member of this cluster");
   }
   if (!IsOnRecord(to)) {
-    if (const Status fit = CheckMove(to); !fit) return tl::unexpected(fit.error());
+    if (const Status fit = CheckMove(to); !fit) return std::unexpected(fit.error());
   } else if (leads) {
     member_.HearAddress(to);  // It may have been elsewhere in between.
     return AddressesNow();
   }
-  if (const Status free = CheckIsFree(to); !free) return tl::unexpected(free.error());
-  if (const Status one = CheckIsNoCopy(to); !one) return tl::unexpected(one.error());
+  if (const Status free = CheckIsFree(to); !free) return std::unexpected(free.error());
+  if (const Status one = CheckIsNoCopy(to); !one) return std::unexpected(one.error());
   member_.HearAddress(to);  // It may be needed for the majority that records it.
   if (!leads) return Fail(ErrorCode::kNotLeader, "this node is not the leader");
   const auto moves = actions_.TakeMoves(kReportSequenceTimeout);
   if (!moves.owns_lock()) {
     return Fail(ErrorCode::kUnavailable, "another server is being added or removed; try again");
   }
-  if (const Status recorded = Record(to); !recorded) return tl::unexpected(recorded.error());
+  if (const Status recorded = Record(to); !recorded) return std::unexpected(recorded.error());
   return AddressesNow();
 }
 
@@ -147,7 +147,7 @@ Status Admission::Record(const MemberAddress& to) {
     }
   }
   const auto moved = actions_.Execute(model::UpdateMember{to.id, to.http, to.raft});
-  return moved ? Status{} : Status(tl::unexpected(moved.error()));
+  return moved ? Status{} : Status(std::unexpected(moved.error()));
 }
 
 Status Admission::RecordSelf() {

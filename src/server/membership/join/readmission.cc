@@ -49,7 +49,7 @@ bool Readmission::HasProvedSecret(RaftId peer) {
 std::vector<AdvertisedNode> Readmission::DuePlaces(const Waiters& waiters) {
   std::vector<AdvertisedNode> places;
   const auto add = [&](const AdvertisedNode& place) {
-    if (std::ranges::find(places, place) == places.end()) places.push_back(place);
+    if (!std::ranges::contains(places, place)) places.push_back(place);
   };
   if (env_.member.leadership().is_serving) {
     const auto view = env_.store.view();
@@ -166,7 +166,7 @@ Result<ReadmissionAction> Readmission::Advance(const AdvertisedNode& place, bool
     // The probe may be slow, so the barrier follows it: the step is decided on current state.
     const AddressProbeResult seen = Probe(place, is_requested);
     if (const Status current = env_.actions.ReadBarrier(); !current) {
-      return tl::unexpected(current.error());
+      return std::unexpected(current.error());
     }
     const auto consensus = env_.store.consensus();
     if (consensus == nullptr) return Fail(ErrorCode::kUnavailable, "no leader");
@@ -175,7 +175,7 @@ Result<ReadmissionAction> Readmission::Advance(const AdvertisedNode& place, bool
     const ReadmissionStep step =
         NextReadmissionStep(*env_.store.view()->cluster, raft, place, seen);
     if (!IsEffect(step.action)) return step.action;
-    if (const Status done = Perform(step, place); !done) return tl::unexpected(done.error());
+    if (const Status done = Perform(step, place); !done) return std::unexpected(done.error());
   }
   return ReadmissionAction::kAwaitServer;
 }
@@ -235,7 +235,7 @@ Status Readmission::Perform(const ReadmissionStep& step, const AdvertisedNode& p
 
 Status Readmission::EnlistSuccessor(const AdvertisedNode& place) {
   const auto remote = env_.peers.GetStatus(place.http, env_.clock.Now() + kProbeTimeout);
-  if (!remote) return tl::unexpected(remote.error());
+  if (!remote) return std::unexpected(remote.error());
   if (Status fits = CheckJoinerLevel(*env_.store.view()->cluster, *remote); !fits) return fits;
   const auto registered =
       env_.actions.Execute(model::RegisterMember{place.http, place.raft, NodeId()});

@@ -57,8 +57,7 @@ ReadmissionStep FirstStep(const model::Cluster& cluster, const consensus::Member
   if (seen.occupant == Occupant::kNone) return {Action::kAwaitServer, lost};
   // A voter whose meta node was deleted was meant to leave.
   const auto& nodes = MetaNodesOf(cluster);
-  const bool is_listed =
-      std::ranges::find(nodes, place.http, &model::Node::http_address) != nodes.end();
+  const bool is_listed = std::ranges::contains(nodes, place.http, &model::Node::http_address);
   if (!CanBeEnlisted(seen) || (!is_listed && !seen.is_requested)) {
     return {Action::kRefuseRemoved, lost};
   }

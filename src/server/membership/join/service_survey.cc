@@ -88,7 +88,7 @@ JoinList ServiceSurvey::Survey(const HostPort& service) {
   if (!addresses) {
     // Some resolvers fail on any name of one label, so only a failure of both names is an outage.
     const auto self = ParseHostPort(env_.member.options().http_address);
-    const ListedServer unknown{service.host + ":1", tl::unexpected(addresses.error())};
+    const ListedServer unknown{service.host + ":1", std::unexpected(addresses.error())};
     if (!IsAbsent(unknown, env_.resolve) && self && !env_.resolve(*self)) {
       found = JoinList::kUndecided;
     }
@@ -111,7 +111,7 @@ JoinList ServiceSurvey::Ask(const SocketAddress& address) {
   request.accept_any_certificate = true;  // A pod's certificate need not name its Service.
   const auto response = http::Fetch(env_.client, std::move(request));
   if (!response) {
-    const bool is_absent = IsAbsent({address.ToString(), tl::unexpected(response.error())}, {});
+    const bool is_absent = IsAbsent({address.ToString(), std::unexpected(response.error())}, {});
     return is_absent ? JoinList::kHasNoCluster : JoinList::kUndecided;
   }
   if (http::ServiceOf(*response) != http::Service::kMeta) return JoinList::kUndecided;

@@ -33,7 +33,7 @@ ErrorCode CodeOf(int status, http::ErrorKind kind) {
 Result<http::ClientResponse> HttpPeerApi::SendOnce(const std::string& address, const Ask& ask,
                                                    Deadline deadline) {
   if (const auto parsed = http::ParseHostPort(address); !parsed)
-    return tl::unexpected(parsed.error());
+    return std::unexpected(parsed.error());
   http::ClientRequest request;
   request.method = ask.method;
   request.url = scheme_ + "://" + address + ask.path;
@@ -65,7 +65,7 @@ Result<http::ClientResponse> HttpPeerApi::Send(const std::string& first, const A
   std::string address = first;
   for (int redirects = 0;; ++redirects) {
     auto response = SendOnce(address, ask, deadline);
-    if (!response) return tl::unexpected(response.error());
+    if (!response) return std::unexpected(response.error());
     if (response->status >= 200 && response->status < 300) return response;
     const auto location = response->headers.Get("Location");
     if (response->status != 307 || !location || redirects >= ask.redirects) {
@@ -84,7 +84,7 @@ Result<http::ClientResponse> HttpPeerApi::Send(const std::string& first, const A
       return Fail(CodeOf(response->status, kind), std::move(text));
     }
     auto target = http::ParseRedirect(*location, scheme_);
-    if (!target) return tl::unexpected(target.error());
+    if (!target) return std::unexpected(target.error());
     // The same question to another member; anything else is no answer of a peer. Whoever redirects
     // has the credential already, and must at least name the other one as a member.
     if (target->target != ask.path) {
@@ -100,7 +100,7 @@ Result<http::ClientResponse> HttpPeerApi::Send(const std::string& first, const A
 
 Result<std::string> HttpPeerApi::Ping(const std::string& address, Deadline deadline) {
   auto answer = Send(address, Ask{"GET", "/ping", "", "", 0}, deadline);
-  if (!answer) return tl::unexpected(answer.error());
+  if (!answer) return std::unexpected(answer.error());
   return std::move(answer->body);
 }
 
@@ -111,7 +111,7 @@ Result<RemoteStatus> HttpPeerApi::GetStatus(const std::string& address, Deadline
 Result<RemoteStatus> HttpPeerApi::GetStatusAs(const std::string& address, const std::string& name,
                                               Deadline deadline) {
   const auto answer = Send(address, Ask{"GET", "/status", "", "", 0, "", name}, deadline);
-  if (!answer) return tl::unexpected(answer.error());
+  if (!answer) return std::unexpected(answer.error());
   auto status = ParseRemoteStatus(answer->body);
   if (!status) return Annotate(status.error(), address + "/status");
   const auto group = model::ParseGroupId(answer->headers.Get(kGroupHeader).value_or(""));
@@ -127,7 +127,7 @@ Status HttpPeerApi::Enlist(const std::string& address, const EnlistRequest& requ
   const auto answer =
       Send(address, Ask{"POST", "/enlist", "application/json", FormatEnlistRequest(request), 0},
            deadline);
-  return answer ? Status{} : Status(tl::unexpected(answer.error()));
+  return answer ? Status{} : Status(std::unexpected(answer.error()));
 }
 
 Status HttpPeerApi::Join(const std::string& address, const std::string& joining,
@@ -135,7 +135,7 @@ Status HttpPeerApi::Join(const std::string& address, const std::string& joining,
   const Ask ask{"POST", "/join", "application/x-www-form-urlencoded",
                 "group=any&addr=" + http::Escape(joining), kRedirectsMax};
   const auto answer = Send(address, ask, deadline);
-  return answer ? Status{} : Status(tl::unexpected(answer.error()));
+  return answer ? Status{} : Status(std::unexpected(answer.error()));
 }
 
 Status HttpPeerApi::Remove(const std::string& address, const RemovalRequest& request,
@@ -149,7 +149,7 @@ Status HttpPeerApi::Remove(const std::string& address, const RemovalRequest& req
   ask.origin = FormatOriginHeader(request.origin);
   if (request.group != GroupId{}) ask.group = model::GroupIdText(request.group);
   const auto answer = Send(address, ask, deadline);
-  return answer ? Status{} : Status(tl::unexpected(answer.error()));
+  return answer ? Status{} : Status(std::unexpected(answer.error()));
 }
 
 Status HttpPeerApi::ExpectDataNode(const std::string& address, const std::string& tcp_address,
@@ -158,7 +158,7 @@ Status HttpPeerApi::ExpectDataNode(const std::string& address, const std::string
           "addr=" + http::Escape(tcp_address), 0};
   ask.origin = FormatOriginHeader(origin);
   const auto answer = Send(address, ask, deadline);
-  return answer ? Status{} : Status(tl::unexpected(answer.error()));
+  return answer ? Status{} : Status(std::unexpected(answer.error()));
 }
 
 Status HttpPeerApi::ConfirmRemoval(const std::string& address, const ConfirmRemovalRequest& request,
@@ -166,7 +166,7 @@ Status HttpPeerApi::ConfirmRemoval(const std::string& address, const ConfirmRemo
   const Ask ask{"POST", "/confirm-removal", "application/json",
                 FormatConfirmRemovalRequest(request), kRedirectsMax};
   const auto answer = Send(address, ask, deadline);
-  if (!answer) return tl::unexpected(answer.error());
+  if (!answer) return std::unexpected(answer.error());
   // The address may be somebody else's by now, who says yes to anything: this deletes a log.
   if (!answer->headers.Get(kGroupHeader)) {
     return Fail(ErrorCode::kUnavailable, address + " is not a member of a cluster");
@@ -180,13 +180,13 @@ Result<std::vector<MemberAddress>> HttpPeerApi::Readdress(const std::string& add
   const Ask ask{"POST", "/readdress", "application/json", FormatReaddressRequest(request),
                 kRedirectsMax};
   const auto answer = Send(address, ask, deadline);
-  if (!answer) return tl::unexpected(answer.error());
+  if (!answer) return std::unexpected(answer.error());
   return ParseMembers(answer->body);
 }
 
 Result<RaftId> HttpPeerApi::WhoIsAt(const std::string& address, Deadline deadline) {
   const auto answer = Send(address, Ask{"GET", "/debug/state", "", "", 0}, deadline);
-  if (!answer) return tl::unexpected(answer.error());
+  if (!answer) return std::unexpected(answer.error());
   return ParseStateRaftId(answer->body);
 }
 
@@ -194,7 +194,7 @@ Result<std::string> HttpPeerApi::DataNodeReadiness(const std::string& address,
                                                    const std::string& node, Deadline deadline) {
   const std::string target = "/data-ready?relayed=true&node=" + http::Escape(node);
   const auto answer = SendOnce(address, Ask{"GET", target, "", "", 0}, deadline);
-  if (!answer) return tl::unexpected(answer.error());
+  if (!answer) return std::unexpected(answer.error());
   const auto body = http::ReadFirstJson(answer->body, {});
   if (!body || !body->is_object()) return Fail(ErrorCode::kCorrupt, address + " sent no readiness");
   return http::JsonText(body->as_object(), "reason");
@@ -205,7 +205,7 @@ Result<Candidacy> HttpPeerApi::AskCandidacy(const std::string& address,
   std::string ids;
   for (const RaftId id : voters) ids += (ids.empty() ? "" : ",") + std::to_string(id.value());
   const auto answer = Send(address, Ask{"GET", "/candidacy?voters=" + ids, "", "", 0}, deadline);
-  if (!answer) return tl::unexpected(answer.error());
+  if (!answer) return std::unexpected(answer.error());
   const auto body = http::ParseJsonObject(answer->body);
   const auto* reaches = http::FindJsonObject(body, "reaches");
   if (reaches == nullptr) return Fail(ErrorCode::kCorrupt, address + " sent no candidacy");
@@ -219,7 +219,7 @@ Result<Candidacy> HttpPeerApi::AskCandidacy(const std::string& address,
 Result<MetaIndex> HttpPeerApi::BarrierIndex(const std::string& address, Deadline deadline) {
   const auto answer =
       Send(address, Ask{"GET", "/debug/state?consistent=true", "", "", 0}, deadline);
-  if (!answer) return tl::unexpected(answer.error());
+  if (!answer) return std::unexpected(answer.error());
   return ParseStateIndex(answer->body);
 }
 

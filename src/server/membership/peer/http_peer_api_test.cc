@@ -91,7 +91,7 @@ class HttpPeerApiTest : public ::testing::Test {
   [[nodiscard]] Deadline Soon() const { return clock_.Now() + std::chrono::seconds(10); }
   [[nodiscard]] Status Readdress() {
     const auto members = api_.Readdress(member_.address(), {}, Soon());
-    return members ? Status{} : Status(tl::unexpected(members.error()));
+    return members ? Status{} : Status(std::unexpected(members.error()));
   }
 
   SystemClock clock_;

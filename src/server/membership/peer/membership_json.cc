@@ -56,7 +56,7 @@ Result<std::vector<MemberAddress>> MembersOfObject(const json::object& object) {
   for (const json::value& item : list->as_array()) {
     if (!item.is_object()) return Fail(ErrorCode::kInvalid, "a member is not an object");
     auto member = ParseMember(item.as_object());
-    if (!member) return tl::unexpected(member.error());
+    if (!member) return std::unexpected(member.error());
     out.push_back(std::move(*member));
   }
   return out;
@@ -106,10 +106,10 @@ std::string FormatEnlistRequest(const EnlistRequest& request) {
 
 Result<EnlistRequest> ParseEnlistRequest(std::string_view text) {
   const auto object = ParseObject(text);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   EnlistRequest request;
   const auto group = model::ParseGroupId(http::JsonText(*object, "group_id"));
-  if (!group) return tl::unexpected(group.error());
+  if (!group) return std::unexpected(group.error());
   request.group = *group;
   const auto step = ParseStep(*object);
   if (!step)
@@ -123,7 +123,7 @@ Result<EnlistRequest> ParseEnlistRequest(std::string_view text) {
   if (request.raft_id == RaftId() && has_group)
     return Fail(ErrorCode::kInvalid, "raft_id is missing");
   auto members = MembersOfObject(*object);
-  if (!members) return tl::unexpected(members.error());
+  if (!members) return std::unexpected(members.error());
   request.members = std::move(*members);
   return request;
 }
@@ -134,7 +134,7 @@ std::string FormatMembers(const std::vector<MemberAddress>& members) {
 
 Result<std::vector<MemberAddress>> ParseMembers(std::string_view text) {
   const auto object = ParseObject(text);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   return MembersOfObject(*object);
 }
 
@@ -146,11 +146,11 @@ std::string FormatReaddressRequest(const ReaddressRequest& request) {
 
 Result<ReaddressRequest> ParseReaddressRequest(std::string_view text) {
   const auto object = ParseObject(text);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   const auto group = model::ParseGroupId(http::JsonText(*object, "group_id"));
-  if (!group) return tl::unexpected(group.error());
+  if (!group) return std::unexpected(group.error());
   auto member = ParseMember(*object);
-  if (!member) return tl::unexpected(member.error());
+  if (!member) return std::unexpected(member.error());
   if (member->http.empty()) return Fail(ErrorCode::kInvalid, "http is missing");
   return ReaddressRequest{*group, std::move(*member)};
 }
@@ -163,9 +163,9 @@ std::string FormatConfirmRemovalRequest(const ConfirmRemovalRequest& request) {
 
 Result<ConfirmRemovalRequest> ParseConfirmRemovalRequest(std::string_view text) {
   const auto object = ParseObject(text);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   const auto group = model::ParseGroupId(http::JsonText(*object, "group_id"));
-  if (!group) return tl::unexpected(group.error());
+  if (!group) return std::unexpected(group.error());
   const RaftId id(http::JsonNumber(*object, "raft_id"));
   if (id == RaftId()) return Fail(ErrorCode::kInvalid, "raft_id is missing");
   return ConfirmRemovalRequest{*group, id, http::JsonText(*object, "voter_address")};
@@ -173,7 +173,7 @@ Result<ConfirmRemovalRequest> ParseConfirmRemovalRequest(std::string_view text) 
 
 Result<RemoteStatus> ParseRemoteStatus(std::string_view text) {
   const auto object = ParseObject(text);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   return RemoteStatus{http::JsonText(*object, "nodeType"), http::JsonText(*object, "leader"),
                       http::JsonText(*object, "httpAddr"), http::JsonText(*object, "raftAddr"),
                       http::JsonTexts(*object, "peers"),   {}};
@@ -181,7 +181,7 @@ Result<RemoteStatus> ParseRemoteStatus(std::string_view text) {
 
 Result<MetaIndex> ParseStateIndex(std::string_view text) {
   const auto object = ParseObject(text);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   if (object->if_contains("index") == nullptr)
     return Fail(ErrorCode::kInvalid, "no index in the answer");
   return MetaIndex(http::JsonNumber(*object, "index"));
@@ -189,7 +189,7 @@ Result<MetaIndex> ParseStateIndex(std::string_view text) {
 
 Result<RaftId> ParseStateRaftId(std::string_view text) {
   const auto object = ParseObject(text);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   return RaftId(http::JsonNumber(*object, "raft_id"));
 }
 

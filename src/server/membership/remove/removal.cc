@@ -42,7 +42,7 @@ bool IsFinal(ErrorCode code) {
 }
 
 /// For a failure after the removal may have entered the log: the next leader finishes it.
-tl::unexpected<Error> MayGoOn(const Error& cause) {
+std::unexpected<Error> MayGoOn(const Error& cause) {
   return Fail(ErrorCode::kUnknownOutcome,
               cause.message +
                   "; the removal may be recorded, and then continues once the cluster "
@@ -97,7 +97,7 @@ Result<RemovalReport> Removals::Remove(const RemovalRequest& request) {
   if (progress && *progress) return **std::move(progress);
   // Where leadership went while it waited, a redirect would lose what is known of the request.
   if (!progress && progress.error().code != ErrorCode::kNotLeader)
-    return tl::unexpected(progress.error());
+    return std::unexpected(progress.error());
   return Follow(named);
 }
 
@@ -129,7 +129,7 @@ Status Removals::Leave(const model::Origin& origin) {
   request.raft_id = self.raft_id;
   request = AsAskedNow(std::move(request));
   const auto removed = member_.leadership().is_serving ? Remove(request) : Follow(request);
-  if (!removed) return tl::unexpected(removed.error());
+  if (!removed) return std::unexpected(removed.error());
   // A lone node is reset already; one that founds by itself leads another group by now.
   return member_.Retire({self.group, self.raft_id});
 }
@@ -159,7 +159,7 @@ Result<Removals::Progress> Removals::RemoveAsLeader(const RemovalRequest& reques
     return Fail(ErrorCode::kUnavailable, "another server is being added or removed; try again");
   }
   if (const Status current = actions_.ReadBarrier(); !current)
-    return tl::unexpected(current.error());
+    return std::unexpected(current.error());
   const auto view = store_.view();
   const auto finished = FindJob(*view->cluster, [&](const RemovalJob& job) {
     return job.step == RemovalStep::kFinished && job.request == request.name;
@@ -191,22 +191,22 @@ Result<Removals::Progress> Removals::RemoveAsLeader(const RemovalRequest& reques
                       target.member->raft_address);
     }
     if (const Status reset = ResetLone(target, request.origin); !reset)
-      return tl::unexpected(reset.error());
+      return std::unexpected(reset.error());
     return Progress(RemovalReport{});
   }
   if (!target.member) {
     if (target.node_id == NodeId())
       return Fail(ErrorCode::kNotFound, "node not found: " + request.http_address);
     if (const Status gone = RemoveFromMetadata(target.node_id, request.origin); !gone)
-      return tl::unexpected(gone.error());
+      return std::unexpected(gone.error());
     return Progress(RemovalReport{});
   }
   const RaftId id = target.member->raft_id;
   if (const Status meant = CheckForceNotInherited(request, id); !meant)
-    return tl::unexpected(meant.error());
+    return std::unexpected(meant.error());
   // Without a majority the record itself would hang in the log.
   if (const Status enough = CheckQuorumWithout(id, LogIndex()); !enough)
-    return tl::unexpected(enough.error());
+    return std::unexpected(enough.error());
   const auto begun = actions_.Execute(
       model::BeginRemoval{id, target.node_id, target.member->http_address,
                           target.member->raft_address, request.is_forced, request.name},
@@ -242,7 +242,7 @@ Status Removals::CheckForceNotInherited(const RemovalRequest& request, RaftId id
 
 Status Removals::RemoveFromMetadata(NodeId id, const model::Origin& origin) {
   const auto deleted = actions_.Execute(model::DeleteMetaNode{id}, origin);
-  return deleted ? Status{} : Status(tl::unexpected(deleted.error()));
+  return deleted ? Status{} : Status(std::unexpected(deleted.error()));
 }
 
 Status Removals::ResetLone(const Target& target, const model::Origin& origin) {
@@ -265,7 +265,7 @@ Result<RemovalReport> Removals::Follow(const RemovalRequest& request) {
       if (progress) {
         answer = std::move(**progress);
       } else {
-        answer = tl::unexpected(progress.error());
+        answer = std::unexpected(progress.error());
       }
     } else {
       answer = AskOthers(request, deadline);
@@ -299,7 +299,7 @@ Result<RemovalReport> Removals::AskOthers(const RemovalRequest& request, Deadlin
     }
     const Status removed = peers_.Remove(address, request, deadline);
     if (removed) return RemovalReport{};
-    answer = tl::unexpected(removed.error());
+    answer = std::unexpected(removed.error());
     if (IsFinal(removed.error().code)) break;
   }
   return answer;

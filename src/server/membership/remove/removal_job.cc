@@ -66,23 +66,23 @@ model::BeginRemoval AsCommand(const RemovalJob& job) {
 Result<Removals::Progress> Removals::Drive(const RemovalJob& job) {
   // Before it decides anything it must know what older leaders did.
   if (const Status current = actions_.ReadBarrier(); !current)
-    return tl::unexpected(current.error());
+    return std::unexpected(current.error());
   RemovalReport report;
   const RaftId id = job.raft_id;
   const Term term = member_.leadership().term;
   if (member_.configuration().Contains(id) && !MayBeOrdered(id)) {
     if (const Status fit = CheckTarget(job, &report); !fit) {
-      if (fit.error().code != ErrorCode::kPrecondition) return tl::unexpected(fit.error());
-      if (const Status gone = GiveUp(job, fit.error()); !gone) return tl::unexpected(gone.error());
-      return tl::unexpected(fit.error());
+      if (fit.error().code != ErrorCode::kPrecondition) return std::unexpected(fit.error());
+      if (const Status gone = GiveUp(job, fit.error()); !gone) return std::unexpected(gone.error());
+      return std::unexpected(fit.error());
     }
     if (id == member_.identity().raft_id) {
       log::Info("Transferring leadership before removal", {{"raft_id", id.value()}});
       // The leader can't take itself out safely (engine trap 3): another one does it.
       if (const Status handed = HandOver(); !handed) {
         if (const Status gone = GiveUp(job, handed.error()); !gone)
-          return tl::unexpected(gone.error());
-        return tl::unexpected(handed.error());
+          return std::unexpected(gone.error());
+        return std::unexpected(handed.error());
       }
       return Progress();
     }
@@ -96,18 +96,18 @@ Result<Removals::Progress> Removals::Drive(const RemovalJob& job) {
     const bool is_refused = code == ErrorCode::kUnavailable || code == ErrorCode::kNotLeader ||
                             code == ErrorCode::kPrecondition;
     if (is_refused && !was_proposed) proposed_.erase(id);
-    return tl::unexpected(out.error());
+    return std::unexpected(out.error());
   }
   proposed_.erase(id);
   log::Info("Removed the member from the Raft configuration", {{"raft_id", id.value()}});
   if (job.step == RemovalStep::kRecorded) {
     if (const auto noted = actions_.Execute(model::ConfirmMemberOut{id}); !noted)
-      return tl::unexpected(noted.error());
+      return std::unexpected(noted.error());
   }
   if (const Status cancelled = CancelReadmission(job); !cancelled)
-    return tl::unexpected(cancelled.error());
+    return std::unexpected(cancelled.error());
   if (const auto finished = actions_.Execute(model::FinishRemoval{id}); !finished)
-    return tl::unexpected(finished.error());
+    return std::unexpected(finished.error());
   log::Info("Removal finished", {{"raft_id", id.value()}, {"http", job.http_address}});
   return Progress(std::move(report));
 }
@@ -126,7 +126,7 @@ Status Removals::CheckTarget(const RemovalJob& job, RemovalReport* report) {
   // A peer counts as heard for an election timeout after its death. Whoever has an entry that is
   // made now is alive now; and it has all that was acknowledged.
   const auto asked = actions_.Execute(AsCommand(job));
-  if (!asked) return tl::unexpected(asked.error());
+  if (!asked) return std::unexpected(asked.error());
   return CheckQuorumWithout(job.raft_id, store_.view()->applied);
 }
 
@@ -179,7 +179,7 @@ Status Removals::GiveUp(const RemovalJob& job, const Error& why) {
       "Removal abandoned",
       {{"raft_id", job.raft_id.value()}, {"http", job.http_address}, {"reason", why.message}});
   if (gone || gone.error().code == ErrorCode::kRejected) return {};
-  return tl::unexpected(gone.error());
+  return std::unexpected(gone.error());
 }
 
 Status Removals::HandOver() {

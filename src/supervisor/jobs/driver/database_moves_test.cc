@@ -256,7 +256,7 @@ TEST(DatabaseMoves, AddAndDropReplicasAtOnce) {
 std::size_t CountNewestOwned(World& world, const WholeDatabase& database, NodeId node) {
   std::vector<bool> owned;
   for (const ShardId shard : database.shards()) {
-    owned.push_back(std::ranges::count(world.Owners(shard), node) > 0);
+    owned.push_back(std::ranges::contains(world.Owners(shard), node));
   }
   EXPECT_TRUE(std::is_sorted(owned.begin(), owned.end()));
   return static_cast<std::size_t>(std::count(owned.begin(), owned.end(), true));

@@ -65,7 +65,7 @@ class ChaosRun {
     const std::vector<NodeId> owners = world_.Owners(shard);
     const NodeId source = owners[world_.random().Below(owners.size())];
     const NodeId target(1 + world_.random().Below(kNodes));
-    if (std::ranges::find(owners, target) != owners.end()) return;
+    if (std::ranges::contains(owners, target)) return;
     model::TaskKind kind = model::TaskKind::kMove;
     if (world_.random().Chance(0.2)) {
       kind = owners.size() == 1 ? model::TaskKind::kAdd : model::TaskKind::kDrop;

@@ -79,7 +79,7 @@ void JobVerdicts::Verify(const TaskInCluster& at, std::vector<model::VerifiedCop
   for (const model::ShardOwner& owner : *shard.owners) {
     if (owner.node_id == task.replaced && owner.node_id != task.destination) continue;
     const model::Node* node = model::FindDataNode(at.cluster.public_state(), owner.node_id);
-    if (node == nullptr || std::ranges::count(at.job.absent, node->id) > 0 ||
+    if (node == nullptr || std::ranges::contains(at.job.absent, node->id) ||
         model::DisksOf(at.cluster).IsDisplaced(task.shard, node->id) ||
         !model::StateOfCopy(record, task.shard, node->id).doubts.empty()) {
       return;

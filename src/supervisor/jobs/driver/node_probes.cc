@@ -34,7 +34,7 @@ ShardObservation Probed(ProbeCode code, std::string reason) {
 
 bool IsNeeded(const TaskInCluster& at, ProbeReach reach, NodeId node) {
   return reach == ProbeReach::kAllNodes ||
-         (reach == ProbeReach::kAllButAbsent && std::ranges::count(at.job.absent, node) == 0);
+         (reach == ProbeReach::kAllButAbsent && !std::ranges::contains(at.job.absent, node));
 }
 
 }  // namespace
@@ -144,7 +144,7 @@ Status NodeProbes::RunBarrierRound(std::vector<model::Node> nodes, const std::st
 Status NodeProbes::DropLeftoverBarriers() {
   const std::lock_guard turn(barrier_turn_);
   const auto dropped = env_.store.Execute(model::SetBarrier{});
-  return dropped ? Status() : tl::unexpected(dropped.error());
+  return dropped ? Status() : std::unexpected(dropped.error());
 }
 
 std::optional<ShardObservation> NodeProbes::WhyNotAsk(ProbedReport report, const model::Node& node,

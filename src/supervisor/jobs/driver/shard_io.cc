@@ -170,7 +170,7 @@ ShardObservation ShardIo::IdentifyOwners(const Request& request) {
   for (const model::ShardOwner& owner : OwnersOfTask(at.cluster, at.task().shard)) {
     const model::Node* node = model::FindDataNode(at.cluster.public_state(), owner.node_id);
     if (node == nullptr || node == &request.node ||
-        std::ranges::count(at.job.absent, node->id) > 0) {
+        std::ranges::contains(at.job.absent, node->id)) {
       continue;
     }
     // A deletion also waits for an owner that has stopped since its proof.

@@ -142,7 +142,7 @@ std::set<NodeId> StepReplay::HeirsOfMove() const {
     return false;
   });
   for (const auto& copy : keepers) {
-    if (!leaving.contains(copy) && std::ranges::count(job_.absent, copy.second) == 0)
+    if (!leaving.contains(copy) && !std::ranges::contains(job_.absent, copy.second))
       nodes.insert(copy.second);
   }
   std::erase_if(nodes, [this](NodeId node) { return !Exists(node); });

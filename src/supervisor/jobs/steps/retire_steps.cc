@@ -26,7 +26,7 @@ void StepReplay::Drop() {
   if (!Owns(source)) return Advance(TaskStep::kRetire);
   const Nodes keepers = OwnersExcept(source, job_.absent);
   if (keepers.empty()) return Finish(TaskResult::kOwnersChanged, "no other owner is left");
-  if (std::ranges::count(job_.absent, source) > 0) {
+  if (std::ranges::contains(job_.absent, source)) {
     return Release(TaskResult::kFilesKept, Address(source) + " is down, and keeps its files",
                    Disown(source, keepers, false));
   }

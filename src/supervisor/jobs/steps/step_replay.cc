@@ -280,7 +280,7 @@ const ShardObservation* StepReplay::Ask(ShardOperation operation, Codes accepted
     action_ = TaskRetry{};
     return nullptr;
   }
-  if (seen.code == Code::kOk || std::ranges::count(accepted, seen.code) > 0) return &seen;
+  if (seen.code == Code::kOk || std::ranges::contains(accepted, seen.code)) return &seen;
   OnFailure(seen);
   return nullptr;
 }
@@ -388,7 +388,7 @@ bool StepReplay::IsExpendable() const {
   return shard_ && shard_.database->name == kMonitorDatabaseName;
 }
 
-bool StepReplay::Owns(NodeId node) const { return std::ranges::count(owners_, node) > 0; }
+bool StepReplay::Owns(NodeId node) const { return std::ranges::contains(owners_, node); }
 
 bool StepReplay::Exists(NodeId node) const {
   return model::FindDataNode(cluster_.public_state(), node) != nullptr;
@@ -402,7 +402,7 @@ std::string StepReplay::Address(NodeId id) const {
 StepReplay::Nodes StepReplay::OwnersExcept(NodeId node, const Nodes& absent) const {
   Nodes owners = owners_;
   std::erase_if(owners, [&](NodeId owner) {
-    return owner == node || owner == task_.replaced || std::ranges::count(absent, owner) > 0;
+    return owner == node || owner == task_.replaced || std::ranges::contains(absent, owner);
   });
   return owners;
 }

@@ -99,12 +99,12 @@ std::string OutcomeRecord(wire::data_node::RecordType request, const Status& out
 }
 
 Status OutcomeIn(const Result<std::string>& record) {
-  if (!record) return tl::unexpected(record.error());
+  if (!record) return std::unexpected(record.error());
   const auto answer = wire::data_node::DecodeWriteShardAnswer(
       record->substr(std::min(record->size(), wire::data_node::kRecordHeadBytes)));
-  if (!answer) return tl::unexpected(answer.error());
+  if (!answer) return std::unexpected(answer.error());
   if (answer->code == 0) return {};
-  const bool is_final = answer->message.find("partial write") != std::string::npos;
+  const bool is_final = answer->message.contains("partial write");
   return Fail(is_final ? ErrorCode::kRejected : ErrorCode::kUnavailable, answer->message);
 }
 

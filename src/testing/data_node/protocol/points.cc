@@ -158,7 +158,7 @@ Result<std::vector<Point>> ParsePoints(std::string_view lines, std::int64_t unit
   while (!lines.empty()) {
     if (TakeByte(&lines, '\n')) continue;
     auto point = TakePoint(&lines, unit, now);
-    if (!point) return tl::unexpected(point.error());
+    if (!point) return std::unexpected(point.error());
     points.push_back(std::move(*point));
   }
   return points;

@@ -67,7 +67,7 @@ void WarnUnlessSaved(const Status& saved) {
 
 Status ShardWriter::Start() {
   auto queues = disk_.LoadHandoff(&delivered_);
-  if (!queues) return tl::unexpected(queues.error());
+  if (!queues) return std::unexpected(queues.error());
   queues_ = std::move(*queues);
   Retry();
   if (const auto interval = settings_.handoff_purge_interval) SchedulePurge(*interval);

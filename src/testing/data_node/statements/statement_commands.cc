@@ -19,7 +19,7 @@ namespace {
 /// The lowest cost, because the fake hashes and checks passwords on its event loop.
 constexpr int kFakeBcryptCost = 4;
 
-tl::unexpected<Error> Unsupported(std::string_view text) {
+std::unexpected<Error> Unsupported(std::string_view text) {
   // Only the first word: the rest may hold a password.
   return Fail(ErrorCode::kInvalid,
               "error parsing query: the fake data node does not support this " +
@@ -34,7 +34,7 @@ Status ApplyPolicyClauses(std::span<const std::string> words, model::RetentionPo
     if (words.size() < 2) return Unsupported("CREATE");
     if (EqualsIgnoreCase(words[0], "DURATION")) {
       const auto nanos = ParseInfluxqlDuration(words[1]);
-      if (!nanos) return tl::unexpected(nanos.error());
+      if (!nanos) return std::unexpected(nanos.error());
       (is_shard ? policy->shard_group_duration : policy->duration) = *nanos;
     } else if (EqualsIgnoreCase(words[0], "REPLICATION")) {
       policy->replica_n = static_cast<std::uint32_t>(ParseUnsigned(words[1]).value_or(0));
@@ -51,7 +51,7 @@ Status ApplyPolicyClauses(std::span<const std::string> words, model::RetentionPo
 Result<model::Command> DatabaseWithPolicy(const std::vector<std::string>& words) {
   model::RetentionPolicySpec policy{"autogen", 0, 0, 1};
   const Status applied = ApplyPolicyClauses(std::span(words).subspan(1), &policy);
-  if (!applied) return tl::unexpected(applied.error());
+  if (!applied) return std::unexpected(applied.error());
   return model::CreateDatabase{words[0], policy};
 }
 
@@ -60,7 +60,7 @@ Result<model::Command> NewPolicy(std::vector<std::string> words) {
   if (is_default) words.pop_back();
   model::RetentionPolicySpec policy{words[0], 0, 0, 1};
   const Status applied = ApplyPolicyClauses(std::span(words).subspan(2), &policy);
-  if (!applied) return tl::unexpected(applied.error());
+  if (!applied) return std::unexpected(applied.error());
   return model::CreateRetentionPolicy{words[1], policy, is_default};
 }
 
@@ -69,7 +69,7 @@ template <typename UserCommand>
 Result<model::Command> WithPassword(UserCommand command, const std::string& password) {
   SystemRandom random;
   auto hash = credentials::HashPassword(password, random, kFakeBcryptCost);
-  if (!hash) return tl::unexpected(hash.error());
+  if (!hash) return std::unexpected(hash.error());
   command.hash = std::move(*hash);
   return command;
 }

@@ -14,7 +14,7 @@ Status MakeWhereMissing(FileSystem& files, const std::string& directory) {
 
 Status AppendToFile(FileSystem& files, const std::string& path, std::string_view bytes) {
   auto file = files.Open(path, IsFile(files, path) ? OpenMode::kReadWrite : OpenMode::kCreate);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   return (*file)->Size().and_then([&](std::uint64_t end) { return (*file)->WriteAt(end, bytes); });
 }
 

@@ -25,19 +25,19 @@ Result<std::string> EncodeShardFile(const KeyedValues& values) {
         column.Add(time, value.number);
       }
     }
-    if (const Status added = writer.Add(key, column); !added) return tl::unexpected(added.error());
+    if (const Status added = writer.Add(key, column); !added) return std::unexpected(added.error());
   }
-  if (const auto size = writer.Finish(); !size) return tl::unexpected(size.error());
+  if (const auto size = writer.Finish(); !size) return std::unexpected(size.error());
   return file;
 }
 
 Status DecodeShardFile(std::string_view file, const tsm::Tombstones& deleted, KeyedValues* out) {
   auto reader = tsm::FileReader::Open(file);
-  if (!reader) return tl::unexpected(reader.error());
+  if (!reader) return std::unexpected(reader.error());
   tsm::Column column;
   for (;;) {
     const auto block = reader->Next();
-    if (!block) return tl::unexpected(block.error());
+    if (!block) return std::unexpected(block.error());
     if (*block == nullptr) return {};
     if (Status decoded = tsm::Decode(**block, &column); !decoded) return decoded;
     column.Remove(deleted.Of((*block)->key));

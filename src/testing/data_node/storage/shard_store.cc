@@ -97,9 +97,8 @@ Status ShardStore::MakeShard(const ShardPlace& place) {
        {database, JoinPath(database, place.policy), DirectoryOf(place)}) {
     if (Status made = MakeWhereMissing(files_, folder); !made) return made;
   }
-  return AppendToFile(files_, JoinPath(DirectoryOf(place), StoredShard::kLogFile), "").map([&] {
-    Load(place);
-  });
+  return AppendToFile(files_, JoinPath(DirectoryOf(place), StoredShard::kLogFile), "")
+      .transform([&] { Load(place); });
 }
 
 void ShardStore::Create(const ShardPlace& place, Done done) {

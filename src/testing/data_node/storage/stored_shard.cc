@@ -32,7 +32,7 @@ bool IsSelected(const PointDeletion& deletion, const std::string& key) {
          std::ranges::includes(series.tags, deletion.tags);
 }
 
-tl::unexpected<Error> NoSpace() { return Fail(ErrorCode::kExhausted, "no space left on device"); }
+std::unexpected<Error> NoSpace() { return Fail(ErrorCode::kExhausted, "no space left on device"); }
 
 }  // namespace
 
@@ -145,7 +145,7 @@ Status StoredShard::Put(const tsm::FileName& name, std::string_view bytes) {
   return CheckSpace()
       .and_then([&] { return SaveTime(tsm::FormatFileName(name), now); })
       .and_then([&] { return OverwriteFile(files_, PathOf(name), bytes); })
-      .map([&] { flushed_[name] = {bytes.size(), now}; });
+      .transform([&] { flushed_[name] = {bytes.size(), now}; });
 }
 
 Status StoredShard::RewriteLog() {
@@ -162,7 +162,7 @@ Status StoredShard::Flush() {
   if (cache_.empty()) return {};
   const std::uint64_t newest = flushed_.empty() ? 0 : flushed_.rbegin()->first.generation;
   const auto file = EncodeShardFile(cache_);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (Status stored = Put({newest + 1, 1, false}, *file); !stored) return stored;
   cache_.clear();
   return RewriteLog();
@@ -174,7 +174,7 @@ Duration StoredShard::FlushTime() const {
 }
 
 Result<std::string> StoredShard::Backup(std::int64_t since) {
-  if (const Status flushed = Flush(); !flushed) return tl::unexpected(flushed.error());
+  if (const Status flushed = Flush(); !flushed) return std::unexpected(flushed.error());
   const std::string temporary = std::to_string(++backups_) + ".tmp";
   if (directories_.contains(temporary) ||
       std::ranges::binary_search(NamesIn(files_, directory_, FileKind::kDirectory), temporary)) {
@@ -206,11 +206,11 @@ Status StoredShard::Restore(std::string_view tar) {
   KeyedValues values;
   for (;;) {
     const auto entry = reader.Next();
-    if (!entry && tar.size() % kTarBlockBytes != 0) return tl::unexpected(entry.error());
+    if (!entry && tar.size() % kTarBlockBytes != 0) return std::unexpected(entry.error());
     const std::optional<tsm::TarEntry> file = entry.value_or(std::nullopt);
     if (!file) break;
     auto bytes = reader.ReadAll(tar.size());
-    if (!bytes) return tl::unexpected(bytes.error());
+    if (!bytes) return std::unexpected(bytes.error());
     if (!file->path.starts_with(place_.Path() + "/") || !file->path.ends_with("tsm")) continue;
     if (!file->is_file) {
       const std::string relative = file->path.substr(place_.Path().size() + 1);
@@ -228,7 +228,7 @@ Status StoredShard::Restore(std::string_view tar) {
   for (const auto& [name, bytes] : received) {
     if (Status stored = Put(name, bytes); !stored) return stored;
   }
-  return index_.Add(values).and_then([&] { return index_.Save(); }).map([&] {
+  return index_.Add(values).and_then([&] { return index_.Save(); }).transform([&] {
     ReadDirectory();
     log_writes_ = 0;
     doubled_log_bytes_ = log_bytes_;
@@ -295,7 +295,7 @@ Status StoredShard::Compact() {
     if (Status read = Read(name, &values); !read) return read;
   }
   const auto file = EncodeShardFile(values);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const tsm::FileName merged{plan.back().generation, plan.back().sequence + 1, false};
   if (Status stored = file->empty() ? Status() : Put(merged, *file); !stored) return stored;
   for (const tsm::FileName& name : plan) {

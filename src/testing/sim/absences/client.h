@@ -112,7 +112,7 @@ class Client {
     }
     for (const auto& [id, shard] : cluster_.shards) {
       const bool is_asked_remotely = std::ranges::any_of(askers, [&](const SimHost* asker) {
-        return std::ranges::count(shard.owners, asker) == 0;
+        return !std::ranges::contains(shard.owners, asker);
       });
       for (SimHost* owner : shard.owners) {
         if (askers.contains(owner)) CheckRead(*owner, id, "its clients");
@@ -146,8 +146,7 @@ class Client {
   }
   [[nodiscard]] bool LacksPoints(const SimHost& host) const {
     return std::ranges::any_of(cluster_.shards, [&](const auto& each) {
-      return std::ranges::count(each.second.owners, &host) > 0 &&
-             !Missing(host, each.first).empty();
+      return std::ranges::contains(each.second.owners, &host) && !Missing(host, each.first).empty();
     });
   }
   /// Whether the disk has its marker and needs no refill. Both need a leader.
@@ -162,7 +161,7 @@ class Client {
   void NoteJoins() {
     for (const auto& [id, shard] : cluster_.shards) {
       for (const SimHost& host : cluster_.hosts) {
-        if (std::ranges::count(shard.owners, &host) > 0) continue;
+        if (std::ranges::contains(shard.owners, &host)) continue;
         hosts_[&host].joined_with[id] =
             shard.last_point - std::min(shard.last_point, kJoinLagPoints);
       }

@@ -44,7 +44,7 @@ class DoubtChecker {
   /// Call it just before a fault that strikes every copy of the shard.
   void NoteLoss(ShardId shard) { losses_[shard] = {cluster_.shards.at(shard).acknowledged}; }
   [[nodiscard]] bool IsLost(ShardId shard) const {
-    return std::ranges::count(supervisor::LostShards(cluster_.cluster()), shard) > 0;
+    return std::ranges::contains(supervisor::LostShards(cluster_.cluster()), shard);
   }
   /// A healthy copy of the shard may be blamed, because another one still counts deleted points.
   void Exempt(ShardId shard) { exempt_.insert(shard); }
@@ -132,7 +132,7 @@ class DoubtChecker {
     const model::ShardNote* note = record.notes.Find(shard);
     const model::CopyState state = StateOfCopy(record.copies, shard, host.id);
     const bool is_doubted = !state.doubts.empty() ||
-                            (note != nullptr && std::ranges::count(note->missed_by, host.id) > 0);
+                            (note != nullptr && std::ranges::contains(note->missed_by, host.id));
     const bool is_certain =
         !state.doubts.empty() && state.doubts.back().cause >= model::DoubtCause::kUnopened;
     cluster_.Expect(is_doubted || !harm.was_doubted, host, "lacks points, but its doubt has ended");

@@ -86,7 +86,7 @@ class LeaderScenario : public Stage {
   void Settle() {
     const auto has_stray = [&](const SimHost& each) {
       return std::ranges::any_of(each.copies, [&](const auto& copy) {
-        return std::ranges::count(shards.at(copy.first).owners, &each) == 0 &&
+        return !std::ranges::contains(shards.at(copy.first).owners, &each) &&
                !(copy.second.points - shards.at(copy.first).owners[0]->PointsOf(copy.first))
                     .empty();
       });

@@ -119,7 +119,7 @@ class OwedChecker {
 
   [[nodiscard]] Instant now() const { return cluster_.now(); }
   [[nodiscard]] static bool Owns(const SimHost& host, const SimShard& shard) {
-    return std::ranges::count(shard.owners, &host) > 0;
+    return std::ranges::contains(shard.owners, &host);
   }
   [[nodiscard]] bool HasLedFor(Duration time, Instant since = {}) const {
     return cluster_.leader() != 0 && std::max(cluster_.elected_at(), since) + time < now();

@@ -164,7 +164,7 @@ ShardId SupervisedCluster::AddShard(const std::vector<NodeId>& owners, unsigned 
   SimShard& shard = shards.at(id);
   shard.acknowledged = PointSet::Range(1, shard.last_point = points);
   for (SimHost& host : hosts) {
-    if (std::ranges::count(owners, host.id) == 0) {
+    if (!std::ranges::contains(owners, host.id)) {
       Commit(model::RemoveShardOwner{id, host.id});
     } else if (points > 0) {
       host.Write(id, shard.acknowledged);

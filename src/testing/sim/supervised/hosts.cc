@@ -39,7 +39,7 @@ SimHost& SimHosts::HostAt(const std::string& address) {
 
 Result<SimHost*> SimHosts::Reach(const std::string& address, const std::stop_token& stop) {
   SimHost& host = HostAt(address);
-  return host.Reach(address, seconds(5), stop).map([&] { return &host; });
+  return host.Reach(address, seconds(5), stop).transform([&] { return &host; });
 }
 
 void SimHosts::Wait(Duration time, const std::stop_token& stop) const {
@@ -48,7 +48,7 @@ void SimHosts::Wait(Duration time, const std::stop_token& stop) const {
 
 datanode::PingResult SimHosts::Ping(const std::string& address) {
   const auto host = Reach(address);
-  if (!host) return {tl::unexpected(host.error()), host.error().code == ErrorCode::kUnavailable};
+  if (!host) return {std::unexpected(host.error()), host.error().code == ErrorCode::kUnavailable};
   if (address != (*host)->tcp()) return {datanode::Pong()};
   const gateway::ReadGate* gate = (*host)->gate();
   return {datanode::Pong{!(*host)->is_attached(),
@@ -66,7 +66,7 @@ Result<datanode::HeldShards> SimHosts::List(const std::string& address, Duration
   }
   if (reached && on_list) on_list(address);
   if (reached) ++listings;
-  return reached.map([&] { return host.List(); });
+  return reached.transform([&] { return host.List(); });
 }
 
 datanode::NodeStatistics SimHosts::Read(const std::string& address, Duration patience,
@@ -93,10 +93,10 @@ supervisor::DiskCalls SimHosts::DiskCalls() {
             });
           },
           [this](const std::string& address, std::uint64_t /*epoch*/) {
-            return Reach(address).map([](SimHost* /*host*/) { return kMarkerFileBytes; });
+            return Reach(address).transform([](SimHost* /*host*/) { return kMarkerFileBytes; });
           },
           [this](const std::string& address, ShardId marker) {
-            return Reach(address).map([&](SimHost* host) { host->markers.erase(marker); });
+            return Reach(address).transform([&](SimHost* host) { host->markers.erase(marker); });
           },
           [this](const std::string& address, const datanode::ShardPath& shard) {
             return Reach(address).and_then([&](SimHost* host) -> Status {
@@ -105,7 +105,7 @@ supervisor::DiskCalls SimHosts::DiskCalls() {
             });
           },
           [this](const std::string& address, const datanode::ShardPath& shard, WallTime time) {
-            return Reach(address).map([&](SimHost* host) {
+            return Reach(address).transform([&](SimHost* host) {
               const SimCopy copy = Stream(*host, shard.id);
               return copy.filed() > 0 && copy.first_flushed.unix_nanos <= time.unix_nanos;
             });
@@ -114,7 +114,7 @@ supervisor::DiskCalls SimHosts::DiskCalls() {
 
 Result<bool> SimHosts::KnowsDatabase(const std::string& address, const std::string& database,
                                      std::stop_token stop) {
-  return Reach(address, stop).map([&](const SimHost* host) {
+  return Reach(address, stop).transform([&](const SimHost* host) {
     return model::FindDatabase(MetadataOf(*host), database) != nullptr;
   });
 }
@@ -245,7 +245,7 @@ copies::UploadReport SimHosts::Upload(const copies::Pair& pair,
 
 Result<bool> SimHosts::IsUnchanged(const std::string& address, const copies::ShardIdentity& shard,
                                    const std::string& version, std::stop_token stop) {
-  return Reach(address, stop).map([&](const SimHost* host) {
+  return Reach(address, stop).transform([&](const SimHost* host) {
     return Lists(*host, shard.id) && host->copies.at(shard.id).version() == version;
   });
 }
@@ -280,11 +280,11 @@ Status SimHosts::EndProbe(const std::string& address, ShardId /*shard*/,
                           const datanode::HeldShard* listed) {
   if (listed == nullptr || listed->size_bytes > datanode::kBytesWithoutAPointMax)
     return Fail(ErrorCode::kRejected, "has no empty copy");
-  return Reach(address).map([](SimHost* /*host*/) {});
+  return Reach(address).transform([](SimHost* /*host*/) {});
 }
 
 Status SimHosts::Remove(const std::string& address, ShardId shard, std::stop_token stop) {
-  return Reach(address, stop).map([&](SimHost* host) {
+  return Reach(address, stop).transform([&](SimHost* host) {
     most_copies_into_one_node = std::max(most_copies_into_one_node, host->incoming_copies + 1);
     if (on_remove) on_remove(shard, host->id);
     host->copies.erase(shard);

@@ -73,10 +73,10 @@ class ModelledReplica final : public consensus::Consensus {
   void SetPeerAddresses(std::map<RaftId, std::string> /*addresses*/) override {}
 
  private:
-  static tl::unexpected<Error> NotLeader() {
+  static std::unexpected<Error> NotLeader() {
     return Fail(ErrorCode::kNotLeader, "this server does not lead");
   }
-  static tl::unexpected<Error> NotModelled() {
+  static std::unexpected<Error> NotModelled() {
     return Fail(ErrorCode::kRejected, "only the scenario changes the group");
   }
 
