@@ -4,7 +4,6 @@
 # The Raft engine: one Rust crate, built by cargo into this build tree.
 #   almanac_engine                  what programs link
 #   almanac_engine_guard_switches   the same with switchable guards, raw messages and the core's assertions; tests only
-# Debian's own cargo is too old for the lock file; that of cargo-web is not, and has the same name.
 find_program(ALMANAC_CARGO cargo PATHS $ENV{CARGO_HOME}/bin $ENV{HOME}/.cargo/bin REQUIRED)
 # The crate is the same in every preset (no sanitizer reaches into it), so they may share what cargo made.
 set(ALMANAC_ENGINE_DIR ${CMAKE_BINARY_DIR}/engine CACHE PATH "Where cargo builds the engine")
@@ -14,7 +13,8 @@ set(engine_inputs ${engine_sources} ${engine_manifest} ${CMAKE_CURRENT_SOURCE_DI
 set(engine_output ${ALMANAC_ENGINE_DIR})
 if(ALMANAC_STATIC_ROOT)
   set(engine_target ${CMAKE_SYSTEM_PROCESSOR}-unknown-linux-gnu)
-  set(engine_options --target ${engine_target} --config "build.rustc='${ALMANAC_STATIC_ROOT}/rustc'")
+  # The static build takes Rust from Debian, for its standard library of another architecture, and that one is older.
+  set(engine_options --ignore-rust-version --target ${engine_target} --config "build.rustc='${ALMANAC_STATIC_ROOT}/rustc'")
   string(APPEND engine_output /${engine_target})
   list(APPEND engine_inputs ${ALMANAC_STATIC_ROOT}/rustc)
 endif()

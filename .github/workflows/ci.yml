@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Runs .ci/run. For a tag vVERSION, it then publishes the folder of `./dev release` and the image.
-# This file passes actionlint, but has not run on GitHub.
+# This file has not run on GitHub.
 name: CI
 
 on:
@@ -23,7 +23,7 @@ jobs:
       options: --init
     steps:
       # Without Git, the checkout is an archive without the history that the checks read.
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git zstd
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates curl git libc6-dev zstd
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
@@ -35,6 +35,17 @@ jobs:
             ~/.cache/almanac-lint
           key: build-${{ github.sha }}
           restore-keys: build-
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+      - run: scripts/toolchain /opt/toolchain && echo /opt/toolchain/bin >>"$GITHUB_PATH"
+      - uses: dtolnay/rust-toolchain@master
+        with:
+          toolchain: "1.100"
+          components: clippy
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: .ci/run
       - if: github.ref_type == 'tag'
         run: ./dev release

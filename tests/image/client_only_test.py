@@ -16,6 +16,7 @@ from secured_cluster import shell_blocks
 ROOT = shell_blocks.ROOT
 PACKAGES, BUILD = shell_blocks.extract((ROOT / "docs/client.md").read_text(), "Install it from source")
 README = (ROOT / "README.md").read_text()
+TOOLCHAIN = ROOT / "build/try_on/toolchain"
 CONSUMER = """cmake_minimum_required(VERSION 3.25)
 project(consumer CXX)
 find_package(almanac REQUIRED)
@@ -33,6 +34,8 @@ class ClientOnly(unittest.TestCase):
         shutil.copy("/etc/resolv.conf", cls.root / "etc")
         (cls.root / "etc/dpkg/dpkg.cfg.d/unsafe").write_text("force-unsafe-io\n")
         scratch_root.commit_copy(cls.root / "path/to/almanac")
+        run(ROOT / "scripts/toolchain", TOOLCHAIN)
+        run("cp", "-a", "--parents", TOOLCHAIN, cls.root)
         cls.shell(f"apt-get -q update\n{PACKAGES.commands}")
 
     @classmethod
@@ -40,7 +43,8 @@ class ClientOnly(unittest.TestCase):
         """The build type None saves the time of the optimizer."""
         proxies = [f"{name}={value}" for name, value in os.environ.items() if name.endswith("_proxy")]
         return run("unshare", "--mount-proc", f"--root={cls.root}", "env", "-i", PATH, *proxies,
-                   "DEBIAN_FRONTEND=noninteractive", "CMAKE_BUILD_TYPE=None", "bash", "-ec", script)
+                   "DEBIAN_FRONTEND=noninteractive", "CMAKE_BUILD_TYPE=None", "bash", "-ec",
+                   f"PATH={TOOLCHAIN}/bin:$PATH\n{script}")
 
     def install(self, compiler):
         self.shell(f"rm -rf /almanac /consumer /usr/local/*; export CXX={compiler}\n{BUILD.commands}")
@@ -70,7 +74,10 @@ class ClientOnly(unittest.TestCase):
         self.use("g++")
 
     def test_2_clang(self):
-        self.shell(f"{INSTALL} clang")
+        self.shell(f"""{INSTALL} clang-22
+            printf '#!/bin/sh\\nexec clang++-22 --gcc-install-dir=%s -Qunused-arguments -L%s -Wl,-rpath,%s "$@"' \\
+              "$(dirname "$(g++ -print-libgcc-file-name)")" {TOOLCHAIN}/gcc/lib {TOOLCHAIN}/gcc/lib >/usr/bin/clang++
+            chmod +x /usr/bin/clang++""")
         self.install("clang++")
         self.use("clang++")
 

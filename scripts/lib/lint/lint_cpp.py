@@ -60,13 +60,19 @@ def included_names(path: str) -> set[str]:
     return set(re.findall(r'^#include ["<](?:.*/)?(.+?)[">]', text, re.M))
 
 
+@functools.cache
+def gcc_headers() -> str:
+    """By itself, clang would take the standard library of Debian's older GCC."""
+    return f"--gcc-install-dir={Path(output_of('g++', '-print-libgcc-file-name').strip()).resolve().parent}"
+
+
 def flags_for(path: str, known: dict[str, list[str]]) -> list[str]:
     """A file without a compile command borrows that of the nearest source, preferably one that includes it."""
     def closeness(source: str) -> tuple[bool, int]:
         return Path(path).name in included_names(source), len(os.path.commonprefix([source, path]))
 
     flags = known[path] if path in known else [*known[max(known, key=closeness)], f"-I{ROOT}/include"]
-    return [*flags, "-w", "-xc++"]   # Warnings are the compiler's job.
+    return [*flags, gcc_headers(), "-w", "-xc++"]   # Warnings are the compiler's job.
 
 
 def scan_includes(flags: dict[str, list[str]]) -> dict[str, list[str]]:
