@@ -131,6 +131,30 @@ def crowd(asker: data_node.DataNode, gated: list[gated_node.GatedNode], rounds: 
           f"{verdict(behind <= bare)}", flush=True)
 
 
+def thread_nanoseconds(node: gated_node.GatedNode) -> collections.Counter[str]:
+    """The CPU time of a gateway's threads, by their names without numbers."""
+    times: collections.Counter[str] = collections.Counter()
+    assert node.gateway.process is not None
+    for task in Path(f"/proc/{node.gateway.process.pid}/task").iterdir():
+        times[(task / "comm").read_text().rstrip("\n-0123456789")] += int((task / "schedstat").read_text().split()[0])
+    return times
+
+
+def read_rate(asker: data_node.DataNode, gated: list[gated_node.GatedNode], rounds: int) -> None:
+    """The nodes share this machine, so a gateway's limit is computed from the time of its main thread."""
+    def totals() -> tuple[float, float, float]:
+        threads = sum(map(thread_nanoseconds, gated), collections.Counter[str]())
+        return time.perf_counter(), threads["gateway"] / 1e9, threads.total() / 1e9
+    queries, before = 100 * rounds, totals()
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda _: asker.query(AGGREGATES.replace("FROM m", "FROM small"), "gated"), range(queries)))
+    seconds, main_thread, all_threads = (b - a for a, b in zip(before, totals(), strict=True))
+    print(f"TLS, reads of five aggregates: {queries / seconds:.0f} a second here, with the main threads "
+          f"{main_thread / seconds:.0%} busy; each takes {1000 * all_threads / queries:.1f} ms of CPU time, "
+          f"{1000 * main_thread / queries:.1f} ms of it on the main thread, so a gateway with enough cores passes "
+          f"{queries / main_thread:.0f} a second", flush=True)
+
+
 def prepare() -> data_node.Program:
     """Enters a network namespace, and returns the real data node."""
     program = data_node.real_program()
@@ -153,6 +177,7 @@ def main() -> None:
             for load, goal, seconds in measure(asker, gated, DATABASES, options.rounds):
                 report(f"{name}, {load}", goal, seconds)
             if name == "TLS":
+                read_rate(asker, gated, options.rounds)
                 crowd(asker, gated, options.rounds // 2)
 
 

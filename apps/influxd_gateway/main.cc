@@ -5,6 +5,8 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -134,6 +136,10 @@ Status Serve(const Flags& flags, const sigset_t& signals) {
   options->default_servers = *servers;
   options->refusal_socket = flags.refusal_socket;
   options->first_start = SystemRandom().Next() >> 1U;
+  // Containers on one host share this id. Without it, no disk counts as shared with another node.
+  std::string boot_id = std::to_string(options->first_start);
+  std::ifstream("/proc/sys/kernel/random/boot_id") >> boot_id;
+  options->host = std::hash<std::string>()(boot_id);
   const auto loop = EventLoop::Create(clock);
   if (!loop) return std::unexpected(loop.error());
   http::ClientOptions to_servers;

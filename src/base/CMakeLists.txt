@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(base
   SOURCES os/await.cc text/base64.cc check.cc clock.cc crc32c.cc digest.cc error.cc os/event_loop.cc os/file_system.cc go/go_duration.cc go/go_flags.cc go/go_time.cc text/hex.cc log.cc log_queue.cc os/loopback.cc os/posix_file_system.cc random.cc rope.cc os/real_path.cc os/scheduler.cc os/service_manager.cc os/socket.cc os/thread.cc text/utf8.cc os/waiting.cc
-          os/named_file.cc text/nearest_word.cc text/saved_text.cc os/account.cc journal.cc os/dns_check.cc
+          os/named_file.cc text/nearest_word.cc text/saved_text.cc os/account.cc journal.cc os/dns_check.cc os/disk_space.cc
   DEPS Threads::Threads
   PRIVATE_DEPS Boost::headers spdlog::spdlog fmt::fmt PkgConfig::xxhash)
 # Apart, so that only its users link OpenSSL.

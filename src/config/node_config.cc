@@ -109,10 +109,15 @@ Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
                                   const std::function<std::string(const char*)>& variable) {
   const auto file = ParseNodeToml(toml_text);
   if (!file) return std::unexpected(file.error());
-  NodeConfig config{.meta_dir = variable("HOME") + "/.influxdb/meta"};
+  const std::string home = variable("HOME") + "/.influxdb/";
+  NodeConfig config{.directories = {home + "data", home + "wal", home + "hh"},
+                    .meta_dir = home + "meta"};
   NodeConfigReader reader(*file, variable);
   reader.Read("", "hostname", &config.hostname);
   reader.Read("", "bind-address", &config.bind_address);
+  reader.Read("data", "dir", &config.directories[0]);
+  reader.Read("data", "wal-dir", &config.directories[1]);
+  reader.Read("hinted-handoff", "dir", &config.directories[2]);
   reader.Read("meta", "dir", &config.meta_dir);
   reader.Read("meta", "meta-tls-enabled", &config.meta_tls);
   reader.Read("meta", "meta-insecure-tls", &config.meta_insecure_tls);

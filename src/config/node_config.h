@@ -6,6 +6,7 @@
 // Layer: config. Pure.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,9 @@ namespace almanac::server {
 struct NodeConfig {
   std::string hostname{};
   std::string bind_address = ":8088";
+
+  /// Of the shards, the write-ahead logs and the handoff queues.
+  std::array<std::string, 3> directories{};
 
   std::string meta_dir{};
   bool meta_tls = false;

@@ -100,7 +100,7 @@ void ApplyValue(const ConfigKey& key, const toml::node& node, Config* config, Fi
   const Config before = *config;
   const std::string where = Where(key.section, key.name, node);
   if (const Status set = std::visit(NodeSetter{node}, key.target(*config)); !set) {
-    findings->errors.push_back(Annotate(set.error(), where).value());
+    findings->errors.push_back(Annotate(set.error(), where).error());
     return;
   }
   UseCommonSpelling(key, config);

@@ -18,6 +18,9 @@ namespace {
 constexpr int kKeepAliveSeconds = 15;
 constexpr int kKeepAliveCount = 9;
 constexpr int kBatchBytes = 32768;
+/// The node is on this host, so larger buffers gain nothing. The system would let them grow to many
+/// megabytes for each reader that has stalled. It reserves twice this size.
+constexpr int kNodeBufferBytes = 128 << 10;
 
 void SetSocketNumber(int fd, int level, int name, int value) {
   ::setsockopt(fd, level, name, &value, sizeof value);
@@ -60,6 +63,8 @@ Channel::Channel(EventLoop& loop, const NodeEndpoint& node, Task on_ready) : loo
     return;
   }
   socket_ = std::move(*socket);
+  SetSocketNumber(socket_.get(), SOL_SOCKET, SO_RCVBUF, kNodeBufferBytes);
+  SetSocketNumber(socket_.get(), SOL_SOCKET, SO_SNDBUF, kNodeBufferBytes);
   if (node.tls) tls_ = node.tls->Connect(socket_.get(), node.name);
   if (tls_) {
     ticket_ = node.ticket;
@@ -71,7 +76,12 @@ Channel::Channel(EventLoop& loop, const NodeEndpoint& node, Task on_ready) : loo
 
 Channel::~Channel() {
   Unwatch();
-  if (tls::Ticket ticket = ticket_ ? tls_->NewTicket() : nullptr) *ticket_ = std::move(ticket);
+  if (errand_) {
+    errand_->on_done = nullptr;
+    errand_->socket = std::move(socket_);
+  }
+  if (tls::Ticket ticket = ticket_ && tls_ ? tls_->NewTicket() : nullptr)
+    *ticket_ = std::move(ticket);
 }
 
 void Channel::Watch(bool uses_tls, Task on_ready) {
@@ -82,6 +92,7 @@ void Channel::Watch(bool uses_tls, Task on_ready) {
   SetSocketNumber(fd, IPPROTO_TCP, TCP_KEEPINTVL, kKeepAliveSeconds);
   SetSocketNumber(fd, IPPROTO_TCP, TCP_KEEPCNT, kKeepAliveCount);
   if (uses_tls && !tls_) return Abandon("out of memory");
+  on_ready_ = on_ready;
   const Status watched = loop_.Watch(fd, Readiness::kReadable,
                                      [this, on_ready = std::move(on_ready)](Readiness ready) {
                                        if (Has(ready, Readiness::kReadable | Readiness::kBroken))
@@ -104,7 +115,29 @@ void Channel::Abandon(std::string why) {
   failure_ = std::move(why);
 }
 
-Channel::State Channel::Open() {
+std::optional<tls::Session::Step> Channel::HandshakeOn(WorkerPool& workers) {
+  if (errand_) {
+    const std::optional<tls::Session::Step> step = errand_->step;
+    if (!step) return std::nullopt;
+    tls_ = std::move(std::exchange(errand_, nullptr)->tls);
+    is_step_waiting_for_bytes_ = step == tls::Session::Step::kWantsRead;
+    may_have_bytes_ = !is_step_waiting_for_bytes_;
+    return step;
+  }
+  if (is_step_waiting_for_bytes_ && !may_have_bytes_) return tls::Session::Step::kWantsRead;
+  errand_ = std::make_shared<Errand>(UniqueFd(), std::move(tls_), std::nullopt, on_ready_);
+  const bool is_submitted = workers.Submit([&loop = loop_, errand = errand_] {
+    loop.Post([errand, step = errand->tls->Handshake()] {
+      errand->step = step;
+      if (const Task on_done = errand->on_done) on_done();
+    });
+  });
+  if (is_submitted) return std::nullopt;
+  tls_ = std::move(std::exchange(errand_, nullptr)->tls);
+  return tls_->Handshake();
+}
+
+Channel::State Channel::Open(WorkerPool* workers) {
   if (state_ == State::kConnecting) {
     if (!IsWritableNow(socket_.get())) {
       Want(Readiness::kWritable);
@@ -116,7 +149,9 @@ Channel::State Channel::Open() {
   }
   if (state_ != State::kHandshaking) return state_;
   using Step = tls::Session::Step;
-  const Step step = tls_ ? tls_->Handshake() : Step::kDone;
+  std::optional<Step> step = Step::kDone;
+  if (tls_ || errand_) step = workers == nullptr ? tls_->Handshake() : HandshakeOn(*workers);
+  if (!step) return state_;
   if (step == Step::kDone) {
     state_ = State::kOpen;
   } else if (step == Step::kFailed || !is_watched_) {

@@ -8,11 +8,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
 #include "base/os/event_loop.h"
 #include "base/os/socket.h"
+#include "base/os/thread.h"
 #include "gateway/byte_queue.h"
 #include "tls/context.h"
 
@@ -42,8 +44,9 @@ class Channel {
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
-  /// Continues to connect. The other operations need kOpen.
-  [[nodiscard]] State Open();
+  /// Continues to connect. The other operations need kOpen. With `workers`, which must stop before
+  /// the loop is destroyed, the steps of a TLS handshake run there.
+  [[nodiscard]] State Open(WorkerPool* workers = nullptr);
   /// kEnded only after a clean close, which with TLS includes its close_notify.
   [[nodiscard]] IoOutcome Read(std::span<char> into);
   /// Returns whether any bytes have left the queue. After a failure, it discards them.
@@ -66,6 +69,17 @@ class Channel {
   [[nodiscard]] const std::string& failure() const { return failure_; }
 
  private:
+  /// A step of the handshake on a worker. It owns the session meanwhile, and also the socket if the
+  /// channel is destroyed first.
+  struct Errand {
+    UniqueFd socket;
+    std::unique_ptr<tls::Session> tls;
+    std::optional<tls::Session::Step> step;  ///< This and the next are confined to the loop.
+    Task on_done;
+  };
+
+  /// Nothing while the step has no outcome.
+  [[nodiscard]] std::optional<tls::Session::Step> HandshakeOn(WorkerPool& workers);
   void Watch(bool uses_tls, Task on_ready);
   void Unwatch();
   void Abandon(std::string why);
@@ -74,12 +88,15 @@ class Channel {
   EventLoop& loop_;
   UniqueFd socket_;
   std::unique_ptr<tls::Session> tls_;
+  std::shared_ptr<Errand> errand_;
+  Task on_ready_;
   std::shared_ptr<tls::Ticket> ticket_;  ///< Null for an accepted socket.
   State state_ = State::kConnecting;
   std::string failure_;
   Readiness wanted_ = Readiness::kNone;
   std::size_t batch_left_ = 0;  ///< How much may be read without a report of the loop.
   bool is_watched_ = false;
+  bool is_step_waiting_for_bytes_ = false;
   bool may_have_bytes_ = true;
   bool awaits_batches_ = false;
   bool has_send_failed_ = false;

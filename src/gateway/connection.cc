@@ -33,7 +33,7 @@ Connection::~Connection() {
 }
 
 Channel::State Connection::OpenNode() {
-  const Channel::State state = node_->Open();
+  const Channel::State state = node_->Open(&env_.handshakes);
   if (state == Channel::State::kOpen && !std::exchange(has_reached_node_, true)) {
     ++env_.shared.signs_of_life;
   }
@@ -47,7 +47,7 @@ Channel::State Connection::OpenBoth() {
   const Channel::State state = OpenNode();
   const bool is_alive =
       state != Channel::State::kFailed && env_.shared.signs_of_life > earlier_signs_;
-  return is_alive ? asker_.Open() : state;
+  return is_alive ? asker_.Open(&env_.handshakes) : state;
 }
 
 bool Connection::Advance() {

@@ -20,6 +20,7 @@ struct ConnectionEnvironment {
   EventLoop& loop;
   SharedState& shared;
   const NodeEndpoint& node;
+  WorkerPool& handshakes;
   const tls::ServerContext* tls = nullptr;
   std::span<char> buffer{};  ///< For one read. It has at least ByteQueue::kPieceBytes.
 };

@@ -36,6 +36,8 @@ void Conversation::FromAsker(std::string_view bytes) {
       Begin(&bytes);
     } else if (phase_ == Phase::kRequest) {
       TakeRequest(&bytes);
+    } else if (writes_) {
+      return TakeWrites(*writes_, bytes);
     } else if (phase_ < Phase::kRequest) {
       if (phase_ == Phase::kHttp) TakeHttpRequest(bytes);
       upload_.Add(bytes);
@@ -97,12 +99,20 @@ void Conversation::TakeRequest(std::string_view* bytes) {
   const Handling handling = HandlingOf(request_type_);
   if (handling == Handling::kRelay) {
     phase_ = Phase::kRelay;
+    if (request_type_ == kWriteRequestType) writes_.emplace();
   } else if (handling == Handling::kInspect) {
     if (TakeRecord(bytes, nullptr)) JudgeRequest();
   } else if (TakeRecord(bytes, &ToNode())) {
     message_.clear();
     phase_ = Phase::kReply;
   }
+}
+
+// The node sees the connection end within the damaged write. It answers any earlier ones first, so
+// the gateway's own reply waits for the node's close.
+void Conversation::TakeWrites(WriteCheck& check, std::string_view bytes) {
+  ToNode().Append(bytes.substr(0, check.Add(bytes)));
+  if (check.has_withheld()) has_asker_ended_ = true;
 }
 
 void Conversation::JudgeRequest() {
@@ -173,6 +183,7 @@ void Conversation::TakeHttpResponse(std::string_view bytes) {
     awaits_status_line_ = false;
     to_asker_.Append(TakeFront(&bytes, line_end + 1));
     to_asker_.Append(std::string(wire::kGatewayHeader) + ": " + shared_.gate.start() + "\r\n");
+    if (shared_.clock.Now() < shared_.disks_known_until) to_asker_.Append(shared_.disk_headers);
   }
   to_asker_.Append(bytes);
 }
@@ -260,6 +271,12 @@ void Conversation::AskerEnded() {
 
 void Conversation::NodeEnded(Ending how) {
   if (ending_ != Ending::kOpen) return;
+  if (writes_ && writes_->has_withheld() && how == Ending::kClose) {
+    refusal_ = Refusal::kDamagedWrite;
+    shared_.Count(Refusal::kDamagedWrite);
+    shared_.damaged_shards.insert(writes_->shard());
+    to_asker_.Append(writes_->Reply());
+  }
   // An asker silently omits a node's rows from a SHOW if it meets a dead connection in its pool, so
   // that connection outlives the node. One without any request may be a meta server's link, which
   // must end with the node.

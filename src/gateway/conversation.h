@@ -20,6 +20,7 @@
 #include "gateway/rules.h"
 #include "gateway/shared_state.h"
 #include "gateway/upload_watch.h"
+#include "gateway/write_check.h"
 
 namespace almanac::gateway {
 
@@ -73,6 +74,8 @@ class Conversation {
   /// It takes effect once the bytes for the asker are sent.
   [[nodiscard]] Ending ending() const { return ending_; }
   [[nodiscard]] std::optional<Refusal> refusal() const { return refusal_; }
+  /// After Refusal::kDamagedWrite.
+  [[nodiscard]] ShardId written_shard() const { return writes_ ? writes_->shard() : ShardId(); }
   /// The node's text, after Refusal::kNodeError.
   [[nodiscard]] const std::string& node_error() const { return node_error_; }
 
@@ -91,6 +94,7 @@ class Conversation {
 
   void Begin(std::string_view* bytes);
   void TakeRequest(std::string_view* bytes);
+  void TakeWrites(WriteCheck& check, std::string_view bytes);
   void TakeReply(std::string_view* bytes);
   void TakeHttpRequest(std::string_view bytes);
   void TakeHttpResponse(std::string_view bytes);
@@ -126,6 +130,7 @@ class Conversation {
   std::string start_;        ///< Of the node, at that time.
   PointStream points_;
   UploadWatch upload_;
+  std::optional<WriteCheck> writes_;  ///< Set from the first write on.
 
   bool has_served_ = false;
   bool needs_header_byte_ = false;

@@ -84,6 +84,80 @@ class GatewayConversation : public ::testing::Test {
   std::list<Conversation> all_;
 };
 
+constexpr std::uint64_t kEpochSeconds = 62'135'596'800;
+
+std::string PointAt(std::uint64_t seconds, std::uint64_t nanos,
+                    const std::string& zone = "\xff\xff") {
+  return FrameOf("m,host=a") + FrameOf("v=1i") + static_cast<char>(zone.size() - 1) +
+         BigEndianBytes(seconds, 8) + BigEndianBytes(nanos, 4) + zone;
+}
+/// To shard 300.
+std::string WriteOf(const std::vector<std::string>& points) {
+  std::string message = "\x08\xac\x02";
+  for (const std::string& point : points) message += TextField(2, point);
+  return RecordOf(1, message + TextField(3, "db"));
+}
+
+TEST_F(GatewayConversation, EveryWriteOfAHealthyNodePasses) {
+  const std::string writes =
+      WriteOf({}) + RecordOf(1, "") + RecordOf(1, "\x0f no protobuf") +
+      WriteOf({PointAt(kEpochSeconds, 0), PointAt(kEpochSeconds, 999'999'999, "\x01\x4a"),
+               PointAt(kEpochSeconds - 5, 1, "\xfe\xd4\x1c")}) +
+      WriteOf({PointAt(kEpochSeconds - 9'223'372'037, 145'224'194),
+               PointAt(kEpochSeconds + 9'223'372'036, 854'775'806)}) +
+      RecordOf(3, TextField(2, "another request"));
+  EXPECT_EQ(Open(writes), writes);
+  Open("");
+  last().FromAsker(writes);
+  EXPECT_EQ(Drain(last().to_node()), writes);
+  EXPECT_FALSE(last().has_asker_ended());
+}
+
+TEST_F(GatewayConversation, ADamagedWriteIsWithheldAndAnsweredAfterTheEarlierOnes) {
+  const std::string good = PointAt(kEpochSeconds + 1'800'000'000, 5);
+  std::vector<std::string> damaged = {
+      PointAt(kEpochSeconds, 1'000'000'000), PointAt(kEpochSeconds - 9'223'372'037, 145'224'193),
+      PointAt(kEpochSeconds + 9'223'372'036, 854'775'807),
+      FrameOf("m,host=a") + FrameOf("") + good.substr(20), good + "x"};
+  for (std::size_t cut = 0; cut < good.size(); ++cut) damaged.push_back(good.substr(0, cut));
+  // In a queue, the next record replaces the end. A cut after the date leaves a valid point.
+  for (std::size_t cut = 0; cut < good.size() - 10; ++cut) {
+    damaged.push_back(good.substr(0, cut) + std::string(good.size() - cut, '\0'));
+  }
+  for (const std::string& point : damaged) {
+    const std::string first = WriteOf({good});
+    const std::string both = first + WriteOf({good, point, good});
+    for (const bool is_in_one_piece : {false, true}) {
+      std::string passed = Open(is_in_one_piece ? "" : both);
+      if (is_in_one_piece) last().FromAsker(both + first);
+      passed += Drain(last().to_node());
+      EXPECT_TRUE(passed.starts_with(first) && both.starts_with(passed) && passed != both);
+      EXPECT_TRUE(last().has_asker_ended());
+      const std::string replies = Answer(RecordOf(2, "ok"), Ending::kClose);
+      EXPECT_TRUE(replies.starts_with(RecordOf(2, "ok") + '\2') &&
+                  replies.contains("partial write"));
+      EXPECT_EQ(last().refusal(), Refusal::kDamagedWrite);
+    }
+  }
+  EXPECT_EQ(shared_.damaged_shards, std::set{ShardId(300)});
+}
+
+TEST_F(GatewayConversation, ASenderThatWouldCrashOnItsQueueIsNotToldToMoveOn) {
+  const std::string point = FrameOf("m,host=\xc3\xa4") + PointAt(kEpochSeconds, 0).substr(12);
+  const std::string long_point =
+      point.substr(0, 13) + FrameOf(std::string(40, 'v')) + point.substr(21);
+  const std::string record =
+      BigEndianBytes(long_point.size() + 12, 8) + BigEndianBytes(300, 8) + FrameOf(long_point);
+  for (std::size_t replaced = 15; replaced < record.size() / 2; ++replaced) {
+    Open(
+        WriteOf({long_point.substr(0, long_point.size() - replaced) + record.substr(0, replaced)}));
+    // Only the two bytes of the tag's value are above 127.
+    EXPECT_EQ(Answer("", Ending::kClose).contains("partial write"),
+              replaced != 31 && replaced != 32)
+        << replaced;
+  }
+}
+
 TEST_F(GatewayConversation, AnEmptyReplyGetsTheTypeOfItsExpression) {
   const std::vector<std::pair<std::string, int>> types = {{"", 1},
                                                           {"v", 1},

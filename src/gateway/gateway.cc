@@ -2,7 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/gateway.h"
 
+#include <algorithm>
 #include <chrono>
+#include <thread>
 #include <utility>
 
 #include "base/log.h"
@@ -11,6 +13,7 @@ namespace almanac::gateway {
 namespace {
 
 constexpr std::size_t kReadBufferBytes = std::size_t{112} << 10U;
+constexpr unsigned kHandshakersMax = 8;
 constexpr int kAcceptsPerTurn = 16;
 constexpr int kRefusalLinesPerSecond = 10;
 constexpr std::chrono::seconds kListenRetryPause{1};
@@ -22,18 +25,23 @@ Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, 
       loop_(loop),
       shared_{loop.clock(), ReadGate(options_.first_start)},
       buffer_(kReadBufferBytes),
-      environment_{loop, shared_, options_.node, options_.tls.get(), buffer_},
+      handshakes_("handshake", std::clamp(std::thread::hardware_concurrency(), 1U, kHandshakersMax),
+                  2 * kGatewayConnectionsMax),
+      environment_{loop, shared_, options_.node, handshakes_, options_.tls.get(), buffer_},
       watch_(loop, options_.node, shared_, [this] { FollowNode(); }),
       down_watch_(loop, shared_, options_.refusal_socket),
+      disk_watch_(loop, shared_, options_.config, options_.host),
       poller_({loop.clock(),
                [&loop](Instant when, Task task) {
                  loop.Post([&loop, when, task = std::move(task)] { loop.RunAt(when, task); });
                },
                sender, files, options_.config, shared_.gate, [this] { AdvanceAll(); },
                options_.default_servers,
-               [this](const wire::DownMembers& down) { down_watch_.Note(down); }}) {}
+               [this](const wire::DownMembers& down) { down_watch_.Note(down); },
+               &shared_.damaged_shards}) {}
 
 void Gateway::Start() {
+  disk_watch_.Start();
   poller_.Update();
   watch_.Connect();
 }
@@ -121,6 +129,10 @@ void Gateway::LogRefusal(const Conversation& conversation) {
   if (++lines_in_second_ > kRefusalLinesPerSecond) return;
   if (refusal == Refusal::kSilentUpload) {
     return log::Warn("Ended an upload, because its sender is silent");
+  }
+  if (refusal == Refusal::kDamagedWrite) {
+    return log::Warn("Withheld a damaged write; if this repeats, set its handoff queue aside",
+                     {{"shard", conversation.written_shard().value()}});
   }
   log::Warn("Refused a read", {{"reason", Name(*refusal)}, {"error", conversation.node_error()}});
 }

@@ -4,7 +4,7 @@
 // The gateway in front of one data node's TCP port. It stores nothing, and has one job: a reply to
 // a read is right, or the asker learns that the read has failed.
 //
-// Layer: gateway. One thread moves all bytes.
+// Layer: gateway. One thread moves all bytes, and others compute the TLS handshakes.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "gateway/connection.h"
+#include "gateway/disk_watch.h"
 #include "gateway/down_watch.h"
 #include "gateway/node_watch.h"
 #include "gateway/verdict_poller.h"
@@ -29,6 +30,7 @@ struct GatewayOptions {
   NodeEndpoint node{};
   std::shared_ptr<tls::ServerContext> tls{};
   std::uint64_t first_start = 0;               ///< See ReadGate.
+  std::uint64_t host = 0;                      ///< See DiskWatch.
   std::vector<std::string> default_servers{};  ///< See PollerEnvironment.
   std::string refusal_socket{};                ///< See DownWatch.
 };
@@ -57,6 +59,7 @@ class Gateway {
   EventLoop& loop_;
   SharedState shared_;
   std::vector<char> buffer_;
+  WorkerPool handshakes_;
   const ConnectionEnvironment environment_;
   std::vector<UniqueFd> listeners_;
   EventLoop::TimerId listen_retry_{};
@@ -67,6 +70,7 @@ class Gateway {
   int lines_in_second_ = 0;
   NodeWatch watch_;
   DownWatch down_watch_;
+  DiskWatch disk_watch_;
   VerdictPoller poller_;
 };
 

@@ -30,7 +30,7 @@ enum class ReadKind : std::uint8_t {
 enum class Handling : std::uint8_t {
   kInspect,  ///< A ReadKind.
   kPass,     ///< One message goes each way, and a read may follow on the same connection.
-  kRelay,    ///< No read follows, so all further bytes pass unchanged. Writes are of this kind.
+  kRelay,    ///< No read follows, so all further bytes pass on. Writes are of this kind.
 };
 [[nodiscard]] Handling HandlingOf(std::uint8_t request_type);
 

@@ -5,9 +5,9 @@
 namespace almanac::gateway {
 
 std::string_view Name(Refusal refusal) {
-  constexpr auto kNames =
-      std::to_array<std::string_view>({"behind", "unsigned", "node-error", "cut", "malformed",
-                                       "too-large", "overloaded", "silent-upload"});
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"behind", "unsigned", "node-error", "cut", "malformed", "too-large", "overloaded",
+       "damaged-write", "silent-upload"});
   return kNames.at(static_cast<std::size_t>(refusal));
 }
 
@@ -41,7 +41,7 @@ std::string SharedState::Metrics() const {
   for (const std::string& address : refused_addresses) {
     text += refused + "{address=\"" + address + "\"} 1\n";
   }
-  const std::string name = begin("refusals_total", "Connections that were reset, by reason.");
+  const std::string name = begin("refusals_total", "Connections that were ended, by reason.");
   for (std::size_t at = 0; at < refusals.size(); ++at) {
     text += name + "{reason=\"" + std::string(Name(static_cast<Refusal>(at))) + "\"} " +
             std::to_string(refusals[at]) + "\n";

@@ -19,7 +19,7 @@
 
 namespace almanac::gateway {
 
-/// Why the gateway has reset a connection.
+/// Why the gateway has ended a connection.
 enum class Refusal : std::uint8_t {
   kBehind,
   kUnsigned,
@@ -28,6 +28,7 @@ enum class Refusal : std::uint8_t {
   kMalformed,
   kTooLarge,
   kOverloaded,
+  kDamagedWrite,
   kSilentUpload,
 };
 [[nodiscard]] std::string_view Name(Refusal refusal);
@@ -48,6 +49,10 @@ struct SharedState {
   std::uint64_t signs_of_life = 0;
   std::string leader_hint{};  ///< From wire::kLeaderHintHeader, until the gateway has acted on it.
   std::uint64_t stall_probes = 0;  ///< See upload_watch.h.
+  std::string disk_headers{};      ///< Whole lines; see wire::kDiskHeaderPrefix.
+  Instant disks_known_until = Instant::min();
+  /// The shards of the damaged writes that the leader has yet to hear of.
+  std::set<ShardId> damaged_shards{};
 
   std::size_t connections = 0;
   std::uint64_t reads = 0;

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/os/named_file.h"
 #include "base/os/socket.h"
+#include "base/text/lists.h"
 #include "credentials/token.h"
 #include "http/json.h"
 #include "http/json_fields.h"
@@ -26,6 +27,8 @@ constexpr std::chrono::milliseconds kFirstVerdictTimeout{800};
 constexpr std::chrono::seconds kVerdictTimeout{3};
 /// After a false hint, a hurried round thus reaches the leader before the next hint is followed.
 constexpr std::chrono::seconds kBetweenHints{2};
+/// They must fit into a header. The newest shards are the likeliest to have handoff.
+constexpr std::size_t kDamagedShardsMax = 200;
 constexpr std::size_t kServerListBytesMax = std::size_t{1} << 20U;
 constexpr std::size_t kVerdictBytesMax = std::size_t{8} << 20U;
 
@@ -144,6 +147,12 @@ void VerdictPoller::Ask() {
                                      "&start=" + start_ + "&known=" + http::Escape(verdict_id_));
   if (is_hurried_) request.deadline = now + kFirstVerdictTimeout;
   if (!verdict_id_.empty()) request.deadline += wire::kReadVerdictHold;
+  // A shard that is damaged again during the request must be reported again.
+  if (env_.damaged_shards != nullptr) unheard_.merge(std::exchange(*env_.damaged_shards, {}));
+  while (unheard_.size() > kDamagedShardsMax) unheard_.erase(unheard_.begin());
+  if (!unheard_.empty()) {
+    request.headers.Add(std::string(wire::kDamagedWritesHeader), FormatList(unheard_, " "));
+  }
   const auto response = std::make_shared<Result<http::ClientResponse>>();
   const Task then = UnlessSuperseded([this, response, now] { Receive(*response, now); });
   env_.sender.Send(std::move(request), [this, response, then](Result<http::ClientResponse> got) {
@@ -169,6 +178,7 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
   }
   leader_ = servers_.back();
   hinted_.clear();
+  unheard_.clear();
   const Instant now = env_.clock.Now();
   // No request lasts this long, so the response has waited while this host was paused.
   if (now > asked_at + wire::kReadVerdictHold + kVerdictTimeout) return BeginRound();

@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,8 @@ struct PollerEnvironment {
   std::vector<std::string> default_servers{};  ///< They are asked while the node names none.
   /// Runs with each of the leader's lists. Optional.
   std::function<void(const wire::DownMembers&)> on_down_members = nullptr;
+  /// The poller takes these, and reports them to the leader. Optional.
+  std::set<ShardId>* damaged_shards = nullptr;
 };
 
 /// Confined to the loop.
@@ -71,7 +74,8 @@ class VerdictPoller {
   Instant next_hint_at_ = Instant::min();
   std::string start_;
   std::string verdict_id_;
-  std::string failure_;  ///< The most telling one of this round.
+  std::set<ShardId> unheard_;  ///< The damaged shards that the present request names.
+  std::string failure_;        ///< The most telling one of this round.
   std::string logged_failure_;
   std::optional<Instant> wait_end_;
   bool has_compared_lists_ = false;

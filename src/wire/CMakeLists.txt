@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(wire
-  SOURCES protobuf/backward_writer.cc command_codec.cc data_codec.cc schema/data_conversions.cc data_node_codec.cc
+  SOURCES gateway_protocol.cc protobuf/backward_writer.cc command_codec.cc data_codec.cc schema/data_conversions.cc data_node_codec.cc
           data_reader.cc entry_codec.cc protobuf/field_reader.cc protobuf/layout.cc response_codec.cc
           snapshot_decoder.cc snapshot_encoder.cc protobuf/value.cc backup_codec.cc
           delta_decoder.cc delta_encoder.cc point_codec.cc

@@ -6,16 +6,39 @@
 // Layer: wire.
 #pragma once
 
+#include <array>
 #include <chrono>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "base/os/disk_space.h"
 
 namespace almanac::wire {
 
 /// A gateway adds this header to each HTTP response from its node's TCP port. The value is a number
 /// that changes when the node or the gateway restarts.
 inline constexpr std::string_view kGatewayHeader = "Almanac-Gateway";
+
+/// With kGatewayHeader, a gateway adds one header for each directory that it has measured. The name
+/// is this prefix and one of kNodeDirectories.
+inline constexpr std::string_view kDiskHeaderPrefix = "Almanac-Disk-";
+inline constexpr std::array<std::string_view, 3> kNodeDirectories = {"data", "wal", "handoff"};
+/// In the order of kNodeDirectories. DiskSpace::file_system is unique across hosts.
+using NodeDisks = std::array<std::optional<DiskSpace>, kNodeDirectories.size()>;
+
+/// The value of such a header: the size, the free space and the file system, between spaces.
+[[nodiscard]] std::string FormatDiskHeader(const DiskSpace& space);
+[[nodiscard]] std::optional<DiskSpace> ParseDiskHeader(std::string_view text);
+
+/// A gateway adds this header to its requests for a verdict after it has withheld damaged writes.
+/// The value has the ids of their shards, between spaces.
+inline constexpr std::string_view kDamagedWritesHeader = "Almanac-Damaged-Writes";
+
+/// The numbers in a header's value. It is empty if any word is no number.
+[[nodiscard]] std::vector<std::uint64_t> ParseHeaderNumbers(std::string_view text);
 
 /// A gateway adds this header to its requests for a verdict if its node keeps idle connections for
 /// too long; see server::NodeConfig::has_long_pool().

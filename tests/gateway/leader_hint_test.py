@@ -23,7 +23,7 @@ class LeaderHints(GatewayCase):
     def new_server(self, handler):
         server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler))
         server.requests, server.behind, server.fields, server.handle_error = queue.Queue(), [], {}, lambda *_: None
-        server.held, server.ending = threading.Event(), threading.Event()
+        server.held, server.ending, server.damaged = threading.Event(), threading.Event(), []
         server.address = f"127.0.0.1:{server.server_port}"
         threading.Thread(target=server.serve_forever, args=(0.02,)).start()
         self.addCleanup(server.shutdown)

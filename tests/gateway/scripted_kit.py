@@ -76,6 +76,7 @@ def reset(connection):
 class Verdicts(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.server.requests.put((self.path, self.headers["Authorization"]))
+        self.server.damaged.append(self.headers["Almanac-Damaged-Writes"])
         self.send_response(200)
         self.end_headers()
         verdict = {"id": "1", "behind": self.server.behind, "covered": [1], **self.server.fields}
@@ -94,7 +95,7 @@ class GatewayCase(unittest.TestCase):
         self.node_port, self.port, self.metrics = pc.free_port(), pc.free_port(), f"127.0.0.1:{pc.free_port()}"
         self.meta = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Verdicts))
         self.meta.requests, self.meta.behind, self.meta.handle_error = queue.Queue(), [], lambda *_: None
-        self.meta.fields = {}
+        self.meta.fields, self.meta.damaged = {}, []
         threading.Thread(target=self.meta.serve_forever, args=(0.02,)).start()
         self.addCleanup(self.meta.shutdown)
         servers = [f"127.0.0.1:{port}" for port in (pc.free_port(), self.meta.server_port)]

@@ -3,6 +3,7 @@
 """How the gateway opens and ends connections. Its rules have unit tests in src/gateway."""
 import concurrent.futures
 import os
+import re
 import socket
 import subprocess
 import time
@@ -29,7 +30,7 @@ class Plain(GatewayCase):
         self.assertEqual([rest(end) for end in ends], [(b"", False)] * 2)
 
     def test_a_large_write_and_a_large_stream_arrive_whole(self):
-        data = os.urandom(12 * 2**20)
+        data = encode((3, os.urandom(12 * 2**20)))
         with concurrent.futures.ThreadPoolExecutor() as pool:
             caller, node = self.connect()
             pool.submit(lambda: (caller.sendall(record(1, data)), take(caller, 9), close_cleanly(caller)))
@@ -80,6 +81,29 @@ class Plain(GatewayCase):
         close_cleanly(node)
         self.assertEqual(rest(caller), (b"", False))
         self.assertEqual(self.metric('refusals_total{reason="cut"}'), 1)
+
+    def test_a_damaged_write_is_answered_and_reported_to_the_leader_once(self):
+        caller, node = self.connect()
+        write = record(1, encode((1, 7), (2, frame(b"m") + frame(b"v=1") + bytes(15)), (3, "db")))
+        caller.sendall(write)
+        passed, is_clean = rest(node)
+        self.assertTrue(is_clean and len(passed) < len(write))
+        close_cleanly(node)
+        reply, is_clean = rest(caller)
+        self.assertTrue(is_clean and b"partial write" in reply)
+        pc.wait_for("the report, and then none", lambda: self.meta.damaged[-1] is None and "7" in self.meta.damaged)
+        self.assertEqual(self.meta.damaged.count("7"), 1)
+
+    def test_the_socket_to_the_node_holds_little_for_a_stalled_reader(self):
+        caller, node = self.connect(b"\2" + READ)
+        node.sendall(TYPED)
+        piece = frame(bytes(2**20))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            # The system enlarges the buffers of a fast reader.
+            pool.submit(lambda: [node.sendall(piece) for _ in range(64)])
+            take(caller, len(TYPED) + 64 * len(piece))
+        sockets = subprocess.check_output(["ss", "-tmnH", f"sport = :{node.getpeername()[1]}"], text=True)
+        self.assertLessEqual(int(re.search(r"\brb(\d+)", sockets)[1]), 2**18)
 
     def test_a_reset_does_not_overtake_the_first_flux_record(self):
         caller, node = self.connect(b"\2" + record(17), receive_buffer=2048)
