@@ -23,6 +23,9 @@ void DirectoryWatch::Look() {
   if (is_gone_.exchange(is_gone) != is_gone && is_gone) {
     log::Failure("The meta directory was deleted or replaced", {{"path", directory_.path()}});
   }
+  const std::optional<DiskSpace> disk = MeasureDisk(directory_.path());
+  const std::lock_guard lock(mutex_);
+  disk_ = disk;
   is_looking_.store(false);
 }
 

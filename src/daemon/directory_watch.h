@@ -1,16 +1,19 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Looks from time to time whether the meta directory is still there. Open files outlive their
-// names: a server whose directory was deleted goes on as if nothing were, and has nothing to start
-// from.
+// Looks from time to time at the meta directory's free space, and whether it is still there. Open
+// files outlive their names: a server whose directory was deleted goes on as if nothing were, and
+// has nothing to start from.
 //
 // Layer: apps.
 #pragma once
 
 #include <atomic>
+#include <mutex>
+#include <optional>
 
 #include "base/clock.h"
+#include "base/os/disk_space.h"
 #include "base/os/thread.h"
 #include "store/meta_directory.h"
 
@@ -26,6 +29,10 @@ class DirectoryWatch {
   void Tick();
   /// What was found last. Any thread.
   [[nodiscard]] bool is_gone() const { return is_gone_.load(std::memory_order_relaxed); }
+  [[nodiscard]] std::optional<DiskSpace> disk() const {
+    const std::lock_guard lock(mutex_);
+    return disk_;
+  }
 
  private:
   void Look();
@@ -36,6 +43,8 @@ class DirectoryWatch {
   Instant next_look_{};  ///< Confined to the thread of Tick().
   std::atomic<bool> is_looking_{false};
   std::atomic<bool> is_gone_{false};
+  mutable std::mutex mutex_;  ///< Guards the next one.
+  std::optional<DiskSpace> disk_;
 };
 
 }  // namespace almanac::apps

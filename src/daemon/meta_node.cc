@@ -69,6 +69,7 @@ server::Announcement OwnAnnouncement(const MetaNodeOptions& options, const MetaN
   own.version = options.version;
   own.log_writes = servers.own_writes();
   own.is_tie_breaker = meta.tie_breaker;
+  if (const auto disk = env.disk()) own.disk = DiskSpace{disk->size, disk->free};
   if (const auto expiry = env.certificate_expiry()) {
     // Certificates can outlast the year 2262, and WallTime cannot.
     const auto last = std::chrono::duration_cast<std::chrono::seconds>(Duration::max());

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/os/disk_space.h"
 #include "base/os/thread.h"
 #include "base/random.h"
 #include "config/config.h"
@@ -58,6 +59,8 @@ struct MetaNodeEnvironment {
   consensus::Measurements& measurements;
   /// Whether `directory` was taken away, from whoever looks at the disk; never blocks.
   std::function<bool()> is_directory_gone = [] { return false; };
+  /// Its disk, from the same source.
+  std::function<std::optional<DiskSpace>()> disk = [] { return std::optional<DiskSpace>(); };
   server::ResolveHost resolve;
   server::ProbeHost probe;
   std::function<server::DepartedHosts::Addresses(const std::string&)> look_up;

@@ -201,6 +201,7 @@ Status MetaServer::Parts::Compose(bool single_server, std::string version) {
                    .open_connections = [this] { return http->open_connections(); },
                    .measurements = measurements,
                    .is_directory_gone = [this] { return directory_watch->is_gone(); },
+                   .disk = [this] { return directory_watch->disk(); },
                    .resolve = Resolve,
                    .probe = Probe,
                    .look_up = AddressesOf,

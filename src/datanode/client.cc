@@ -206,7 +206,7 @@ Result<std::string> Client::Ask(const std::string& address, std::string_view rec
   Status read = ReadUpTo(dn::kRecordHeadBytes, connection, *clock_, deadline, address, &head);
   if (!read) return failed(Lost(read.error()));
   const auto length = dn::DecodeAnswerHead(head, type, limits::kDataNodeAnswerBytesMax);
-  if (!length) return failed(Annotate(length.error(), address).value());
+  if (!length) return failed(Annotate(length.error(), address).error());
   std::string message;
   read = ReadUpTo(*length, connection, *clock_, deadline, address, &message);
   if (!read) return std::unexpected(Lost(read.error()));

@@ -24,10 +24,16 @@ constexpr std::chrono::seconds kStatusTimeout{5};
 /// A node that is being added is also "disjoined" for a moment, but already has its servers.
 Pong PongOf(const Clock& clock, const http::ClientResponse& response) {
   const json::object fields = http::ParseJsonObject(response.body);
-  return Pong{http::JsonText(fields, "nodeStatus") == "disjoined" &&
-                  http::JsonTexts(fields, "metaAddrs").empty(),
-              ParseUnsigned(response.headers.Get(wire::kGatewayHeader).value_or("")),
-              http::DateOffset(response.headers, clock.WallNow()).value_or(Duration())};
+  Pong pong{http::JsonText(fields, "nodeStatus") == "disjoined" &&
+                http::JsonTexts(fields, "metaAddrs").empty(),
+            ParseUnsigned(response.headers.Get(wire::kGatewayHeader).value_or("")),
+            http::DateOffset(response.headers, clock.WallNow()).value_or(Duration())};
+  for (std::size_t at = 0; at < pong.disks.size(); ++at) {
+    const std::string name =
+        std::string(wire::kDiskHeaderPrefix) + std::string(wire::kNodeDirectories.at(at));
+    pong.disks.at(at) = wire::ParseDiskHeader(response.headers.Get(name).value_or(""));
+  }
+  return pong;
 }
 
 }  // namespace

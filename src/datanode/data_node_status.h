@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "http/client/client.h"
+#include "wire/gateway_protocol.h"
 
 namespace almanac::datanode {
 
@@ -28,6 +29,7 @@ struct Pong {
   bool is_detached = false;  ///< A data node that knows no meta server has responded.
   std::optional<std::uint64_t> gateway_start{};  ///< Set if the response came through a gateway.
   Duration clock_offset{};  ///< The node's clock minus the caller's, to a second; 0 if unknown.
+  wire::NodeDisks disks{};  ///< Only a gateway reports them.
 };
 
 struct PingResult {

@@ -46,7 +46,7 @@ Result<std::unique_ptr<Connection>> TcpDialer::Dial(const std::string& address,
 
 Error TcpDialer::Explain(Error error, const std::string& address, const std::stop_token& stop) {
   if (!CheckDataNodeAddress(address)) return error;
-  return Diagnose(std::move(error), clock_, address, options_.use_tls, stop).value();
+  return Diagnose(std::move(error), clock_, address, options_.use_tls, stop).error();
 }
 
 }  // namespace almanac::datanode

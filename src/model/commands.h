@@ -420,7 +420,7 @@ using CommandVariant = std::variant<
     NoteLeader, NoteShards, GiveUpShards, RecordMerge, SetPlacementRule, SetHomes, RestorePlacement,
     SetMaintenance, RecordDisk, SettleCopies, HoldTask, MoveDatabase, PassLease, GrantQueries,
     ForgetRunner, NoteFiles, NoteProcess, NoteCopies, SetMinReplicas, SettleReplicas,
-    TruncateGroups>;
+    TruncateGroups, SetFreeSpace>;
 
 /// Any command. Copies and moves are defined in commands.cc: the standard library instantiates
 /// thousands of functions for those of so large a variant, in each file that uses them.

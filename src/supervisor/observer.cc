@@ -8,6 +8,7 @@
 #include "model/commands.h"
 #include "model/conditions/observations.h"
 #include "store/execute_and_wait.h"
+#include "supervisor/census/space.h"
 #include "supervisor/process_events.h"
 
 namespace almanac::supervisor {
@@ -32,6 +33,7 @@ std::vector<model::Command> NewObservations(const model::Cluster& cluster,
                                             is_down ? node.problem : ""});
     }
   }
+  if (auto space = NewFreeSpace(cluster, report)) commands.emplace_back(std::move(*space));
   return commands;
 }
 

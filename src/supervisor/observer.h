@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // On the leader, records that a data node has gone down or returned, and that the leader is new.
-// It also commits what process_events.h plans. The entries become events.
+// It also commits what process_events.h plans, and the nodes' free space.
 //
 // Layer: supervisor.
 #pragma once

@@ -110,6 +110,7 @@ class Scrapes(unittest.TestCase):
         self.assertEqual(labels.pop("state"), {"running", "paused", "cancelling", "done", "failed", "cancelled"})
         self.assertEqual(labels.pop("step"),
                          {"clear", "copy", "join", "catch-up", "merge", "retire", "delete", "discard", "unjoin"})
+        self.assertEqual(labels.pop("directories"), {"meta"})
         self.assertEqual(labels, {}, "labels that nobody has looked at: can a caller choose their values?")
         shown = str([f.samples for f in families.values()])
         self.assertEqual([w for w in words if w in shown or w.upper() in shown], [])

@@ -234,6 +234,8 @@ almanac_scenario(gateways_test TIMEOUT 400 REAL real LABELS static ARGS --gatewa
 foreach(name answers_test moving_answers_test)
   almanac_scenario(gateway_${name} SCRIPT ${name} TIMEOUT 2400 REAL release ARGS BehindGateways --gateways)
 endforeach()
+almanac_scenario(cut_handoff_test TIMEOUT 900 REAL release ARGS --gateways)
+almanac_scenario(free_space_test TIMEOUT 900 REAL release ARGS --gateways)
 almanac_scenario(silent_senders_test TIMEOUT 1800 REAL release ARGS --gateways)
 almanac_scenario(distant_uploads_test SCRIPT distance_test TIMEOUT 600 REAL release ARGS Uploads --gateways)
 almanac_scenario(sites_test TIMEOUT 1500 REAL release ARGS --gateways)

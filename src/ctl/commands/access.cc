@@ -126,7 +126,7 @@ class AccessRun {
                (refusal.status == 400 || refusal.status == 404)) {
       next = "to see the " + kind_ + "s, run: " + invocation_.RunHere(kind_ + " list");
     }
-    return NewError(Failed(invocation_, refusal, std::move(next)).value());
+    return NewError(Failed(invocation_, refusal, std::move(next)).error());
   }
 
   /// Whether the server lists its databases, and the one that -db names is not among them.
@@ -152,7 +152,7 @@ class AccessRun {
     const auto body = invocation_.Get(kCluster, "/" + kind_ + query);
     if (!body) return Refused(body.error());
     const Status printed = PrintGrantees(*body, kind_, !name.empty(), invocation_.out());
-    if (!printed) return NewError(OperationError(printed.error().message).value());
+    if (!printed) return NewError(OperationError(printed.error().message).error());
     invocation_.SetAnswer(*body);
     // The reference lists only names, which would pass for users without
     // rights.
@@ -237,7 +237,7 @@ class AccessRun {
     if (creates_user) subject["admin"] = flags_.as_admin;
     if (sets_password) {
       const auto password = ReadNewPassword(invocation_.environment(), flags_.new_password_file);
-      if (!password) return NewError(OperationError(password.error().message).value());
+      if (!password) return NewError(OperationError(password.error().message).error());
       subject["password"] = *password;
     }
     boost::json::object request;
@@ -249,7 +249,7 @@ class AccessRun {
     if (!response && response.error().status == 400 && IsDatabaseMissing()) {
       return NewError(Failed(invocation_, response.error(),
                              "to see the databases, run: " + invocation_.RunHere("placement"))
-                          .value());
+                          .error());
     }
     if (!response) return Refused(response.error());
     if (const auto warning = response->headers.Get("Almanac-Warning")) invocation_.Warn(*warning);

@@ -16,6 +16,7 @@
 #include "ctl/json_answers.h"
 #include "ctl/lost_quorum.h"
 #include "ctl/output/table.h"
+#include "ctl/status/disks.h"
 #include "http/json_fields.h"
 
 namespace almanac::ctl {
@@ -111,6 +112,7 @@ CommandResult PrintDataNodeStates(Invocation& invocation, const std::string& clu
     }
   }
   answer.get_object()["data"] = std::move(nodes);
+  if (const auto* disks = census->if_contains("disks")) answer.get_object()["disks"] = *disks;
   invocation.SetAnswer(boost::json::serialize(answer));
   invocation.out() << "Data Nodes\n==========\n";
   PrintSpaceTable(rows, invocation.out());
@@ -118,6 +120,7 @@ CommandResult PrintDataNodeStates(Invocation& invocation, const std::string& clu
     invocation.out() << "Behind a gateway: " << PrintableText(FormatList(gateways)) << "\n";
   }
   invocation.out() << problems;
+  PrintDisks(*census, invocation.out());
   return {};
 }
 

@@ -189,7 +189,7 @@ CommandResult CheckConfig(Invocation& invocation, const CommandFlags& /*flags*/,
   CHECK(environment.files != nullptr);
   const std::string& path = arguments[0];
   const auto text = ReadNamedFile(*environment.files, path, limits::kTomlFileBytesMax);
-  if (!text) return NewError(OperationError(text.error().message).value());
+  if (!text) return NewError(OperationError(text.error().message).error());
   const auto [problems, warnings] = ExamineConfig(path, *text, environment);
   invocation.SetAnswer(JsonObject()
                            .Text("file", path)

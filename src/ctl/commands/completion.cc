@@ -148,7 +148,7 @@ CommandResult PrintCompletion(Invocation& invocation, const CommandFlags& /*flag
                               const Arguments& arguments) {
   const bool is_zsh = arguments == Arguments{"zsh"};
   if (!is_zsh && !arguments.empty() && arguments != Arguments{"bash"}) {
-    return NewError(UsageError("expected bash or zsh").value());
+    return NewError(UsageError("expected bash or zsh").error());
   }
   std::ostream& out = invocation.out();
   out << (is_zsh ? "#compdef influxd-ctl influxd_ctl\n" : "# bash completion for influxd-ctl\n");

@@ -31,7 +31,7 @@ void PrintManualCommand(const Command& command, std::ostream& out) {
 
 CommandResult PrintManual(Invocation& invocation, const CommandFlags& /*flags*/,
                           const Arguments& arguments) {
-  if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  if (!arguments.empty()) return NewError(ExtraArguments(arguments).error());
   std::ostream& out = invocation.out();
   out << ".TH INFLUXD\\-CTL 1\n.SH NAME\ninfluxd\\-ctl \\- operates the metadata servers and data "
          "nodes of a cluster\n.SH SYNOPSIS\n.B influxd\\-ctl\n[\\fIflags\\fR] \\fIcommand\\fR "
@@ -67,7 +67,7 @@ CommandResult PrintManual(Invocation& invocation, const CommandFlags& /*flags*/,
 
 CommandResult PrintVersion(Invocation& invocation, const CommandFlags& /*flags*/,
                            const Arguments& arguments) {
-  if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  if (!arguments.empty()) return NewError(ExtraArguments(arguments).error());
   const Environment& environment = invocation.environment();
   invocation.out() << "influxd-ctl v" << environment.version << " (" << environment.build << ")\n";
   invocation.SetAnswer(JsonObject()

@@ -58,7 +58,7 @@ class EventReader {
   [[nodiscard]] CommandResult PrintHistory() {
     do {
       if (const auto read = Read(Duration()); !read) {
-        return NewError(Failed(invocation_, read.error()).value());
+        return NewError(Failed(invocation_, read.error()).error());
       }
     } while (has_more_);
     if (events_.empty() && !action_.empty() && invocation_.environment().has_reader) {
@@ -78,7 +78,7 @@ class EventReader {
     const auto read =
         Read(timeout == Duration() ? kEventsWait : std::min<Duration>(kEventsWait, timeout / 2));
     if (!read && (read.error().status == 401 || read.error().status == 403)) {
-      return NewError(Failed(invocation_, read.error()).value());
+      return NewError(Failed(invocation_, read.error()).error());
     }
     failures_ = read ? 0 : failures_ + 1;
     if (read) {
@@ -162,7 +162,7 @@ std::optional<std::string> SinceParameter(const std::string& text, WallTime now)
 
 CommandResult ShowEvents(Invocation& invocation, const CommandFlags& flags,
                          const Arguments& arguments) {
-  if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  if (!arguments.empty()) return NewError(ExtraArguments(arguments).error());
   const Environment& environment = invocation.environment();
   const auto since = SinceParameter(flags.since, environment.clock.WallNow());
   if (!since) {
@@ -174,7 +174,7 @@ CommandResult ShowEvents(Invocation& invocation, const CommandFlags& flags,
   while (environment.out.good()) {
     if (auto followed = reader.Follow(); !followed) return followed;
   }
-  return NewError(OperationError("cannot write to standard output").value());
+  return NewError(OperationError("cannot write to standard output").error());
 }
 
 }  // namespace

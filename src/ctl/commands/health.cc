@@ -47,7 +47,7 @@ bool HealthShowsElection(std::string_view body) {
 
 CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
                          const Arguments& arguments) {
-  if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  if (!arguments.empty()) return NewError(ExtraArguments(arguments).error());
   Question question;
   // A single address asks how that server is now, also during an election.
   question.address = invocation.route().listed.size() > 1 ? kCluster : invocation.flags().bind;
@@ -55,11 +55,11 @@ CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
   question.or_expected = 503;  // The verdict is an answer, whatever it is.
   question.shows_election = HealthShowsElection;
   const auto body = invocation.Ask(question);
-  if (!body) return NewError(Failed(invocation, body.error()).value());
+  if (!body) return NewError(Failed(invocation, body.error()).error());
   const auto health = ParseHealth(*body);
   if (!health) {
     return NewError(
-        OperationError(invocation.flags().bind + ": " + health.error().message).value());
+        OperationError(invocation.flags().bind + ": " + health.error().message).error());
   }
   invocation.SetAnswer(*body);
   const std::vector<boost::json::object> reasons =
@@ -71,7 +71,7 @@ CommandResult ShowHealth(Invocation& invocation, const CommandFlags& /*flags*/,
         {false, invocation.flags().bind + " is not ready",
          "authenticate to see the reason: " + invocation.RunHereAs(kByClusterToken, "health")});
   }
-  return NewError(OperationError(invocation.flags().bind + " is not ready").value());
+  return NewError(OperationError(invocation.flags().bind + " is not ready").error());
 }
 
 }  // namespace

@@ -13,11 +13,11 @@ namespace {
 
 CommandResult ShowLeases(Invocation& invocation, const CommandFlags& /*flags*/,
                          const Arguments& arguments) {
-  if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  if (!arguments.empty()) return NewError(ExtraArguments(arguments).error());
   const auto body = invocation.Get(kCluster, "/leases");
-  if (!body) return NewError(Failed(invocation, body.error()).value());
+  if (!body) return NewError(Failed(invocation, body.error()).error());
   const auto leases = ParseLeases(*body);
-  if (!leases) return NewError(OperationError(leases.error().message).value());
+  if (!leases) return NewError(OperationError(leases.error().message).error());
   invocation.SetAnswer(*body);
   std::vector<TableRow> rows = {{"Name", "Owner", "Token", "State", "Expires", "Address"}};
   for (const ShownLease& lease : *leases) {

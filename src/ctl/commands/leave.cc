@@ -33,7 +33,7 @@ Left LeaveAsDataNode(Invocation& invocation, const CommandFlags& flags,
   std::ostream& out = invocation.out();
   out << "Searching for data node on " << address << "...\n";
   const auto found = FindNode(invocation, address, "data");
-  if (!found) return PrintFailure(invocation, Failed(invocation, found.error()).value());
+  if (!found) return PrintFailure(invocation, Failed(invocation, found.error()).error());
   const std::optional<ShownStatus>& status = *found;
   if (!status) {
     out << "  * No data node found.\n";
@@ -66,7 +66,7 @@ Left LeaveAsDataNode(Invocation& invocation, const CommandFlags& flags,
       PostShardChange(invocation, meta, "/remove-data", {{"addr", address}, {"force", "false"}});
   if (!removed) {
     return PrintFailure(invocation,
-                        FailedToRemoveData(invocation, removed.error(), address).value());
+                        FailedToRemoveData(invocation, removed.error(), address).error());
   }
   out << "Removed " << address << " from the cluster\n";
   return address;
@@ -77,7 +77,7 @@ Left LeaveAsMetaNode(Invocation& invocation, const CommandFlags& flags,
   std::ostream& out = invocation.out();
   out << "Searching for meta node on " << address << "...\n";
   const auto found = FindNode(invocation, address, "meta");
-  if (!found) return PrintFailure(invocation, Failed(invocation, found.error()).value());
+  if (!found) return PrintFailure(invocation, Failed(invocation, found.error()).error());
   const std::optional<ShownStatus>& status = *found;
   if (!status) {
     out << "  * No meta node found.\n";
@@ -97,7 +97,7 @@ Left LeaveAsMetaNode(Invocation& invocation, const CommandFlags& flags,
   }
   if (!Agrees(invocation, flags, "meta", address)) return "";
   const auto left = AskToLeave(invocation, address);
-  if (!left) return PrintFailure(invocation, Failed(invocation, left.error()).value());
+  if (!left) return PrintFailure(invocation, Failed(invocation, left.error()).error());
   return address;
 }
 

@@ -71,10 +71,10 @@ void Print(const std::vector<MemberView>& views, std::ostream& out) {
 
 CommandResult ShowRaft(Invocation& invocation, const CommandFlags& /*flags*/,
                        const Arguments& arguments) {
-  if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  if (!arguments.empty()) return NewError(ExtraArguments(arguments).error());
   const auto asked = AskState(invocation, kCluster);
   const std::string& bind = invocation.flags().bind;
-  if (!asked) return NewError(Failed(invocation, asked.error()).value());
+  if (!asked) return NewError(Failed(invocation, asked.error()).error());
   std::vector<MemberView> views;
   for (const ShownMember& member : asked->members) {
     views.push_back({member, AskState(invocation, member.http_address)});

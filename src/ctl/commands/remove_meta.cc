@@ -60,7 +60,7 @@ CommandResult RemoveByAdmin(Invocation& invocation, const CommandFlags& flags,
   question.changes_something = true;
   const auto body = invocation.Ask(question);
   if (!body) {
-    auto error = Failed(invocation, body.error()).value();
+    auto error = Failed(invocation, body.error()).error();
     error.next = NextStep(body.error(), invocation, address);
     error.is_next_quiet = false;
     return std::unexpected(std::move(error));

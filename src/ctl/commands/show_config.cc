@@ -48,7 +48,7 @@ std::vector<Setting> Settings(const Invocation& invocation) {
 
 CommandResult ShowConfig(Invocation& invocation, const CommandFlags& /*flags*/,
                          const Arguments& arguments) {
-  if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  if (!arguments.empty()) return NewError(ExtraArguments(arguments).error());
   std::vector<TableRow> rows = {{"Setting", "Value", "From"}};
   boost::json::array list;
   for (const Setting& setting : Settings(invocation)) {

@@ -13,9 +13,9 @@ CommandResult TransferLeader(Invocation& invocation, const CommandFlags& /*flags
                              const Arguments& arguments) {
   const std::string to = arguments.empty() ? "" : arguments[0];
   const auto body = invocation.Post(kCluster, "/transfer-leader", {{"addr", to}}, 200);
-  if (!body) return NewError(Failed(invocation, body.error()).value());
+  if (!body) return NewError(Failed(invocation, body.error()).error());
   const auto leader = ParseNode(*body);
-  if (!leader) return NewError(OperationError(leader.error().message).value());
+  if (!leader) return NewError(OperationError(leader.error().message).error());
   std::string text = "Meta node " + leader->address + " leads";
   JsonObject fields;
   fields.Number("id", leader->id).Text("addr", leader->address);

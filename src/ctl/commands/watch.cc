@@ -34,7 +34,7 @@ class Watcher {
   /// The first version; afterwards nothing ends it but the process.
   [[nodiscard]] CommandResult Start() {
     const auto first = Poll(kFirstPatience);
-    if (!first) return NewError(Failed(invocation_, first.error()).value());
+    if (!first) return NewError(Failed(invocation_, first.error()).error());
     Print(cell_.Load()->index(), {"metadata", ring_.current(), "watched", ""});
     return {};
   }
@@ -148,12 +148,12 @@ class Watcher {
 
 CommandResult Watch(Invocation& invocation, const CommandFlags& /*flags*/,
                     const Arguments& arguments) {
-  if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  if (!arguments.empty()) return NewError(ExtraArguments(arguments).error());
   if (invocation.environment().end_on_interrupt) invocation.environment().end_on_interrupt();
   Watcher watcher(invocation);
   if (auto started = watcher.Start(); !started) return started;
   while (invocation.environment().out.good()) watcher.Step();
-  return NewError(OperationError("cannot write to standard output").value());
+  return NewError(OperationError("cannot write to standard output").error());
 }
 
 }  // namespace

@@ -175,7 +175,7 @@ CommandResult ChooseServer(Invocation& invocation) {
   });
   const Refusal& advised = reachable == failures.end() ? failures.front() : *reachable;
   invocation.UseServer(advised.node);
-  CommandError error = Failed(invocation, advised).value();
+  CommandError error = Failed(invocation, advised).error();
   error.message = "no server of -bind is usable";
   error.status = 0;
   for (const Refusal& failure : failures)

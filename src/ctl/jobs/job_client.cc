@@ -25,18 +25,18 @@ JsonReply ReplyOf(const Invocation& invocation, const Answer& answer) {
     if (refusal.is_outcome_unknown() || refusal.follows_unknown_outcome) {
       const std::string check =
           std::string(kMayHaveBeenDone) + invocation.Run("<host:8091>", "jobs");
-      return NewError(Failed(invocation, refusal, check).value());
+      return NewError(Failed(invocation, refusal, check).error());
     }
     if ((refusal.status == 400 && refusal.kind != http::ErrorKind::kNoAdminUser) ||
         refusal.status == 409 || (refusal.status == 404 && !refusal.is_unexplained)) {
       return NewError(ExplainedError(refusal));
     }
-    return NewError(Failed(invocation, refusal).value());
+    return NewError(Failed(invocation, refusal).error());
   }
   boost::json::error_code error;
   boost::json::value value = boost::json::parse(*answer, error);
   if (value.is_object()) return std::move(value.get_object());
-  if (!value.is_array()) return NewError(OperationError("the response is not JSON").value());
+  if (!value.is_array()) return NewError(OperationError("the response is not JSON").error());
   boost::json::object wrapped;
   wrapped["items"] = std::move(value);
   return wrapped;

@@ -90,7 +90,7 @@ std::size_t ListLimit(const CommandFlags& flags, std::size_t all) {
 }
 
 std::unexpected<CommandError> JobUsageError(std::string message) {
-  return NewError(UsageError(std::move(message)).value());
+  return NewError(UsageError(std::move(message)).error());
 }
 
 CommandResult CheckShardIds(const Arguments& words) {

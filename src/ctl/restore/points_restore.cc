@@ -160,7 +160,7 @@ class PointsRestoreRun {
 
   CommandResult EndDryRun() {
     for (CommandError& problem : CheckArchives(kArchiveProblemsMax)) {
-      review_.against.push_back(NothingRestored(std::move(problem)).value());
+      review_.against.push_back(NothingRestored(std::move(problem)).error());
     }
     const SkippedReport skipped = DescribeSkipped(saved_, skipped_);
     for (const std::string& text : skipped.phrases) {

@@ -41,7 +41,7 @@ std::expected<ClusterVerdict, CommandError> AskVerdict(Invocation& invocation) {
   question.accepts_leaderless = true;
   question.tries_every_server = true;
   const Answer answer = invocation.Ask(question);
-  if (!answer) return NewError(Failed(invocation, answer.error()).value());
+  if (!answer) return NewError(Failed(invocation, answer.error()).error());
   boost::json::object body = http::ParseJsonObject(*answer);
   const auto* const verdict = std::ranges::find(kClusterVerdicts, http::JsonText(body, "verdict"));
   if (verdict != kClusterVerdicts.end() && http::FindJsonArray(body, "reasons") != nullptr) {
@@ -49,12 +49,12 @@ std::expected<ClusterVerdict, CommandError> AskVerdict(Invocation& invocation) {
   }
   const Refusal odd{200, "the response is not a cluster's status" + QuotedStart(*answer),
                     invocation.flags().bind};
-  return NewError(Failed(invocation, odd).value());
+  return NewError(Failed(invocation, odd).error());
 }
 
 CommandResult ShowStatus(Invocation& invocation, const CommandFlags& flags,
                          const Arguments& arguments) {
-  if (!arguments.empty()) return NewError(ExtraArguments(arguments).value());
+  if (!arguments.empty()) return NewError(ExtraArguments(arguments).error());
   if (auto chosen = ChooseServer(invocation); !chosen) return chosen;
   const auto verdict = AskVerdict(invocation);
   if (!verdict) return std::unexpected(verdict.error());

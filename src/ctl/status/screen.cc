@@ -17,6 +17,7 @@
 #include "ctl/jobs/job_client.h"
 #include "ctl/jobs/job_text.h"
 #include "ctl/output/table.h"
+#include "ctl/status/disks.h"
 #include "ctl/status/workload.h"
 
 namespace almanac::ctl {
@@ -214,6 +215,7 @@ class StatusScreen {
     for (const boost::json::object& node : nodes) bytes += JsonNumber(node, "bytes");
     PrintGroup("Data nodes", nodes, DataNodeRow, nodes.empty() ? "" : "; " + FormatBytes(bytes));
     PrintGateways(nodes);
+    if (const std::string disks = FullestDiskText(status_); !disks.empty()) Line("Disks", disks);
     PrintWorkload();
     if (const boost::json::object* shards = http::FindJsonObject(status_, "shards"))
       PrintShardCounts(*shards);

@@ -15,6 +15,7 @@
 #include "ctl/backup/node_access.h"
 #include "ctl/commands/definitions.h"
 #include "ctl/connection/server_choice.h"
+#include "ctl/status/disks.h"
 #include "ctl/usage/measurements.h"
 #include "ctl/usage/usage_text.h"
 #include "http/json_fields.h"
@@ -36,6 +37,7 @@ CommandResult ListClusterUsage(Invocation& invocation) {
   invocation.SetAnswer(boost::json::serialize(usage));
   PrintDatabaseUsage(usage, invocation.out());
   ReportUncountedFiles(invocation, UsageSource::kListings);
+  PrintDisks(usage, invocation.out());
   return {};
 }
 

@@ -82,6 +82,24 @@ void MarkUnknownCopies(Draft& draft, NodeId node) {
   StorePlacement(draft, std::move(placement));
 }
 
+void CountNewHome(Draft& draft, NodeId node) {
+  if (!PlacementOf(draft.internal).knows_free_space()) return;
+  Placement placement = PlacementOf(draft.internal);
+  ++EditableMarks(placement, node).new_homes;
+  StorePlacement(draft, std::move(placement));
+}
+
+Outcome ApplyTo(Draft& draft, const SetFreeSpace& command, const EntryContext&) {
+  Placement placement = PlacementOf(draft.internal);
+  for (NodeMarks& marks : placement.nodes) marks.free_bytes = marks.new_homes = 0;
+  for (const auto& [node, free_bytes] : command.nodes) {
+    if (FindDataNode(draft.state, node) == nullptr) continue;
+    EditableMarks(placement, node).free_bytes = free_bytes;
+  }
+  StorePlacement(draft, std::move(placement));
+  return {};
+}
+
 Outcome ApplyTo(Draft& draft, const SetNodeLabels& command, const EntryContext&) {
   if (FindDataNode(draft.state, command.node) == nullptr) return Rejected(text::kNodeNotFound);
   Placement placement = PlacementOf(draft.internal);

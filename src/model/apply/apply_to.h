@@ -54,6 +54,7 @@ Outcome ApplyTo(Draft& draft, const MoveDatabase& command, const EntryContext& e
 Outcome ApplyTo(Draft& draft, const ChangeShardOwners& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SetNodeLabels& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const RestoreNodeLabels& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const SetFreeSpace& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SetNodeDraining& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SetZoneLabel& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SetBarrier& command, const EntryContext& entry);

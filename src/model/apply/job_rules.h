@@ -26,6 +26,9 @@ namespace almanac::model {
 void StoreJob(Draft& draft, ShardJob job, const EntryContext& entry);
 
 // apply_placement.cc
+/// Raises NodeMarks::new_homes, if the free space of any node is known.
+void CountNewHome(Draft& draft, NodeId node);
+
 /// Sets NodeMarks::has_unknown_copies, unless the node has left the cluster.
 void MarkUnknownCopies(Draft& draft, NodeId node);
 

@@ -55,6 +55,12 @@ char32_t SimpleLowerCase(char32_t code_point) {
   return static_cast<char32_t>(static_cast<std::int32_t>(code_point) + range->delta);
 }
 
+std::u32string LowerCasePoints(std::string_view text) {
+  std::u32string points;
+  while (!text.empty()) points += SimpleLowerCase(TakeCodePoint(text));
+  return points;
+}
+
 bool EqualInLowerCase(std::string_view a, std::string_view b) {
   while (!a.empty() && !b.empty()) {
     if (SimpleLowerCase(TakeCodePoint(a)) != SimpleLowerCase(TakeCodePoint(b))) return false;

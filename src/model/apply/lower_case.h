@@ -6,12 +6,16 @@
 // Layer: model. Pure.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 namespace almanac::model {
 
 /// The simple lower-case mapping of one code point (no special casing, no context).
 [[nodiscard]] char32_t SimpleLowerCase(char32_t code_point);
+
+/// The code points of a UTF-8 text, each mapped by SimpleLowerCase.
+[[nodiscard]] std::u32string LowerCasePoints(std::string_view text);
 
 /// Whether two UTF-8 texts are equal once each code point is mapped by SimpleLowerCase. This is not
 /// case folding: final sigma differs from sigma, and "ss" from sharp s. A byte that isn't part of

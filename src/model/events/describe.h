@@ -66,7 +66,7 @@ using SilentCommands =
     std::tuple<DeleteNode, UpdateNode, RemovePeer, CreateShardGroup, DeleteShardGroup,
                PruneShardGroups, RegisterMember, ForgetMember, ConfirmMemberOut, AcquireLease,
                RaiseFeatureLevel, ReorderMetaNodes, SetBarrier, ForgetCopies, RefillReplica,
-               HoldRestore, RecordVerdicts, HoldTask, ForgetRunner, SettleReplicas>;
+               HoldRestore, RecordVerdicts, HoldTask, ForgetRunner, SettleReplicas, SetFreeSpace>;
 
 // describe_databases.cc
 void Describe(EventScope& scope, const CreateDatabase& command);

@@ -115,6 +115,20 @@ struct SetNodeDraining {
   bool is_draining = false;
 };
 
+struct NodeSpace {
+  NodeId node{};
+  std::uint64_t free_bytes = 0;
+  friend bool operator==(const NodeSpace&, const NodeSpace&) = default;
+};
+
+/// Replaces the coarse figures by which new databases get their homes. The others become unknown.
+struct SetFreeSpace {
+  static constexpr int kType = 1099;
+  static constexpr std::string_view kName = "SetFreeSpace";
+  static constexpr FeatureLevel kLevel = FeatureLevel::kDefaults;
+  std::vector<NodeSpace> nodes{};
+};
+
 /// Copies the leader's `[shards] zone-label` into the state, where placement reads it.
 struct SetZoneLabel {
   static constexpr int kType = 1048;

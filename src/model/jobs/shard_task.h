@@ -197,6 +197,8 @@ struct NodeMarks {
   bool is_draining = false;
   /// The node lost ownership of a copy that it did not list, so its disk may hold the only files.
   bool has_unknown_copies = false;
+  std::uint64_t free_bytes = 0;  ///< From the last SetFreeSpace; 0 if unknown.
+  std::uint64_t new_homes = 0;   ///< The databases whose home it has become since that command.
   friend bool operator==(const NodeMarks&, const NodeMarks&) = default;
 };
 

@@ -1,8 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The disk capacity that an operator declares for a data node. Data nodes do not report their free
-// space.
+// The disk capacity that an operator declares for a data node.
 //
 // Layer: model. Pure functions, with the same result on every platform.
 #pragma once

@@ -21,6 +21,10 @@ std::string_view Placement::ZoneOf(NodeId node) const {
   return found == labels.end() ? std::string_view() : std::string_view(found->value);
 }
 
+bool Placement::knows_free_space() const {
+  return std::ranges::any_of(nodes, [](const NodeMarks& marks) { return marks.free_bytes > 0; });
+}
+
 Digest StateDigest(const Placement& placement) {
   DigestBuilder builder;
   builder.Add(placement.zone_label);
@@ -28,6 +32,8 @@ Digest StateDigest(const Placement& placement) {
     builder.Add(marks.node.value()).Add(marks.labels.size());
     for (const NodeLabel& label : marks.labels) builder.Add(label.key).Add(label.value);
     builder.Add(std::uint64_t{marks.is_draining}).Add(std::uint64_t{marks.has_unknown_copies});
+    if (marks.free_bytes > 0 || marks.new_homes > 0)
+      builder.Add(marks.free_bytes).Add(marks.new_homes);
   }
   return builder.Finish();
 }

@@ -30,6 +30,8 @@ struct Placement {
   [[nodiscard]] const NodeMarks& MarksOf(NodeId node) const;
   /// Empty if no zone label is configured or the node lacks it. Such a node shares no zone.
   [[nodiscard]] std::string_view ZoneOf(NodeId node) const;
+  /// Whether any node has NodeMarks::free_bytes.
+  [[nodiscard]] bool knows_free_space() const;
 };
 [[nodiscard]] Digest StateDigest(const Placement& placement);
 

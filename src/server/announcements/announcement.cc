@@ -67,6 +67,9 @@ Result<Announcement> ReadAnnouncement(const json::value& value) {
   }
   out.log_writes = ReadWriteTimes(object);
   out.is_tie_breaker = http::JsonFlag(object, "tie-breaker");
+  const DiskSpace disk{http::JsonNumber(object, "disk-size"),
+                       http::JsonNumber(object, "disk-free")};
+  if (disk.is_valid()) out.disk = disk;
   const json::value* context = http::FindJsonKey(object, "context");
   if (context != nullptr && !context->is_object() && !context->is_null()) {
     return Fail(ErrorCode::kInvalid, "\"context\" must be an object");
@@ -104,6 +107,10 @@ json::object AnnouncementJson(const Announcement& announcement) {
         json::object{{"fastest-ns", times->fastest.count()}, {"median-ns", times->median.count()}};
   }
   if (announcement.is_tie_breaker) out["tie-breaker"] = true;
+  if (const auto& disk = announcement.disk) {
+    out["disk-size"] = disk->size;
+    out["disk-free"] = disk->free;
+  }
   return out;
 }
 

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/os/disk_space.h"
 #include "server/failover/disk_check.h"
 
 namespace almanac::server {
@@ -32,6 +33,7 @@ struct Announcement {
   std::optional<Duration> clock_offset{};
   std::optional<WriteTimes> log_writes{};  ///< Of a meta server that has written recently.
   bool is_tie_breaker = false;
+  std::optional<DiskSpace> disk{};  ///< Of a meta server's directory, without its file system.
 
   friend bool operator==(const Announcement&, const Announcement&) = default;
 };

@@ -12,6 +12,7 @@
 #include "model/conditions/maintenance.h"
 #include "model/events/event_history.h"
 #include "model/lookups.h"
+#include "server/health/disks.h"
 #include "server/health/node_reasons.h"
 #include "server/health/notes.h"
 #include "server/health/placement_reasons.h"
@@ -245,6 +246,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   for (HealthReason& reason : Assess(health).reasons) status.reasons.push_back(std::move(reason));
   if (wait) (wait->verdict == Verdict::kOk ? status.notes : status.reasons).push_back(*wait);
   for (HealthReason& reason : DataNodeReasons(facts)) status.reasons.push_back(std::move(reason));
+  for (HealthReason& reason : DiskReasons(facts)) status.reasons.push_back(std::move(reason));
   for (HealthReason& reason : ClockReasons(facts)) status.reasons.push_back(std::move(reason));
   for (const HealthReason& reason : facts.refused_expiries) status.reasons.push_back(reason);
   if (std::ranges::any_of(census.nodes, &supervisor::DataNodeReport::is_unresolved))

@@ -28,7 +28,7 @@ namespace almanac::server {
 enum class Severity : std::uint8_t { kOk, kWarning, kCritical };
 
 [[nodiscard]] std::string_view Name(Severity severity);
-/// Critical: no quorum, or points that cannot be read.
+/// Critical: no quorum, points that cannot be read, or a disk that is too full to work.
 [[nodiscard]] Severity SeverityOf(const HealthReason& reason);
 
 struct ClusterFacts {

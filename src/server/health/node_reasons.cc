@@ -297,7 +297,8 @@ void AddStalledHandoff(const supervisor::CensusReport& census,
               .text = DataNodeName(sender) + " has not delivered its queued points of " +
                       FormatCount(shards, "shard") + " to " + target->node.tcp_address +
                       ", whose queries miss them",
-              .advice = "check the receiving node's log and disk, and the network between the two; "
+              .advice = "check the receiving node's log and disk, its gateway's log, and the "
+                        "network between the two; "
                         "if the sender's retry-max-interval is not below its purge-interval, it "
                         "has stopped retrying: restart it. It drops further writes once a shard's "
                         "queue reaches max-size, or its volume is full"});
@@ -335,16 +336,27 @@ void AddUnreadStatistics(const supervisor::DataNodeReport& node, Instant now, No
 void AddDroppedHandoff(const supervisor::fitness::Judge& judge, std::vector<HealthReason>* out) {
   if (!judge.census().review) return;
   std::set<ShardId> dropped;
+  std::set<std::string> senders;  // As far as they still list such a queue.
   for (const model::CopyState& state : judge.census().review->doubted) {
-    if (FindDoubt(state, model::DoubtCause::kDroppedHandoff) != nullptr)
-      dropped.insert(state.shard);
+    if (FindDoubt(state, model::DoubtCause::kDroppedHandoff) == nullptr) continue;
+    dropped.insert(state.shard);
+    for (const supervisor::DataNodeReport& node : judge.census().nodes) {
+      if (!node.activity) continue;
+      const datanode::NodeStatistics& shown = node.activity->statistics;
+      const std::pair queue(state.node, state.shard);
+      if (shown.handoff.queues.contains(queue) || shown.empty_queues.contains(queue)) {
+        senders.insert(node.node.tcp_address);
+      }
+    }
   }
   if (dropped.empty()) return;
   const std::vector<ShardId> shards(dropped.begin(), dropped.end());
   out->push_back(
       {.code = "handoff-dropped",
-       .text = "a handoff queue has dropped writes to " + supervisor::NameShards(shards) +
-               ", or has ended without proof of its delivery, so a replica may lack points",
+       .text =
+           "a handoff queue has dropped writes to " + supervisor::NameShards(shards) +
+           ", or has ended without proof of its delivery, so a replica may lack points" +
+           (senders.empty() ? "" : "; the queues are on " + AbridgeList(senders, kNodeReasonsMax)),
        .advice = "once every owner takes writes again, merge the replicas; this also "
                  "brings back points whose deletion one replica missed"});
   for (std::size_t i = 0; i < std::min(shards.size(), kNodeReasonsMax); ++i) {

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "model/conditions/observations.h"
 #include "supervisor/fitness/standing.h"
 
 namespace almanac::server {
@@ -14,6 +15,7 @@ namespace {
 MappedShard MapShard(const ShardMapSource& source, const model::ShardGroup& group,
                      const model::Shard& shard) {
   MappedShard mapped{&group, &shard, Classify(source.judge, shard, source.replica_n)};
+  mapped.state = StateOfShard(source.judge, shard.id, mapped.standing);
   if (const auto busy = source.moving.find(shard.id); busy != source.moving.end()) {
     mapped.busy = busy->second;
     mapped.activities = ActivitiesOf(*busy->second.task, shard);
@@ -24,6 +26,7 @@ MappedShard MapShard(const ShardMapSource& source, const model::ShardGroup& grou
 void CountInCell(const MappedShard& mapped, std::uint64_t bytes, ShardMapCell& cell) {
   const supervisor::ShardHealth health = mapped.standing.health;
   ++cell.shards;
+  ++cell.states[mapped.state];
   cell.bytes += bytes;
   if (health == supervisor::ShardHealth::kUnderReplicated) ++cell.under_replicated;
   if (health > supervisor::ShardHealth::kUnderReplicated) ++cell.unavailable;
@@ -56,6 +59,31 @@ std::string_view Name(CopyActivity activity) {
   constexpr std::array<std::string_view, kCopyActivities.size()> kNames = {"queued", "sending",
                                                                            "receiving", "removing"};
   return kNames.at(static_cast<std::size_t>(activity));
+}
+
+std::string_view Name(ShardState state) {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"healthy", "doubted", "incomparable", "conflicting", "under-replicated", "incomplete",
+       "unavailable", "ownerless", "lost"});
+  return kNames.at(static_cast<std::size_t>(state));
+}
+
+ShardState StateOfShard(const supervisor::fitness::Judge& judge, ShardId shard,
+                        const supervisor::ShardStanding& standing) {
+  using enum supervisor::fitness::Condition;
+  using supervisor::ShardHealth;
+  const model::ShardNote* note = model::ObservationsOf(judge.cluster()).notes.Find(shard);
+  if (note != nullptr && note->presence == model::ShardPresence::kLost) return ShardState::kLost;
+  if (standing.health == ShardHealth::kOwnerless) return ShardState::kOwnerless;
+  if (standing.health == ShardHealth::kUnavailable) return ShardState::kUnavailable;
+  if (!standing.incomplete.empty() || !standing.unindexed.empty()) return ShardState::kIncomplete;
+  if (standing.health == ShardHealth::kUnderReplicated) return ShardState::kUnderReplicated;
+  if (standing.conflicts > 0) return ShardState::kConflicting;
+  if (!standing.problem.empty()) return ShardState::kIncomparable;
+  const bool is_doubted = std::ranges::any_of(judge.OfShard(shard).copies, [](const auto& copy) {
+    return copy.conditions.HasAny({kHandoffDropped, kWritesMissed, kLogLost, kUnloaded});
+  });
+  return is_doubted ? ShardState::kDoubted : ShardState::kHealthy;
 }
 
 std::map<ShardId, BusyTask> BusyTasks(const model::ShardJobs& jobs) {
@@ -159,7 +187,7 @@ CellListing ListCell(const ShardMapSource& source, NodeId node, std::size_t offs
     const auto here = mapped.activities.find(node);
     const bool is_under_way =
         here != mapped.activities.end() && here->second != CopyActivity::kQueued;
-    return std::tuple(mapped.standing.health, is_under_way, mapped.busy.task != nullptr);
+    return std::tuple(mapped.state, is_under_way, mapped.busy.task != nullptr);
   });
   CellListing listing{shards.size(), {}};
   for (std::size_t i = offset; i < shards.size() && listing.shards.size() < limit; ++i) {

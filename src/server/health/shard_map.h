@@ -42,6 +42,23 @@ inline constexpr std::array kCopyActivities = {CopyActivity::kQueued, CopyActivi
 /// "queued", "sending", "receiving" or "removing".
 [[nodiscard]] std::string_view Name(CopyActivity activity);
 
+/// What the status says about a shard, from the least serious to the most.
+enum class ShardState : std::uint8_t {
+  kHealthy,
+  kDoubted,  ///< A copy may lack points.
+  kIncomparable,
+  kConflicting,
+  kUnderReplicated,
+  kIncomplete,
+  kUnavailable,
+  kOwnerless,
+  kLost,
+};
+/// The enumerator in lower case, as in "under-replicated".
+[[nodiscard]] std::string_view Name(ShardState state);
+[[nodiscard]] ShardState StateOfShard(const supervisor::fitness::Judge& judge, ShardId shard,
+                                      const supervisor::ShardStanding& standing);
+
 struct ShardMapSource {
   const supervisor::fitness::Judge& judge;
   const std::map<ShardId, BusyTask>& moving;
@@ -58,6 +75,7 @@ struct ShardMapCell {
   std::uint64_t bytes = 0;
   /// Unlike the counts above, these include shards that the node does not own.
   std::map<CopyActivity, std::size_t> activities;
+  std::map<ShardState, std::size_t> states;  ///< Of the shards that it owns.
 };
 
 /// Consecutive groups. Columns hold equal numbers of groups, not equal spans of time, so one point
@@ -75,6 +93,7 @@ struct MappedShard {
   supervisor::ShardStanding standing;
   BusyTask busy{};
   std::map<NodeId, CopyActivity> activities{};  ///< Of the nodes that `busy` involves.
+  ShardState state = ShardState::kHealthy;
 };
 
 struct CellListing {

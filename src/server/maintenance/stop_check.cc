@@ -27,6 +27,10 @@ using supervisor::fitness::Judge;
 constexpr std::size_t kObstacleItemsMax = 5;
 /// Any node may hold a queue for any other, so these bar the stop of every node.
 constexpr supervisor::fitness::Conditions kUnreadQueues = {kQueuesUnknown, kQueuesHidden};
+/// A node whose writes fail needs a restart, and no repair can run before it. So what the same
+/// fault has done to the other owners must not keep it from stopping.
+constexpr supervisor::fitness::Conditions kTracesOfFailedWrites = {
+    kWritesFailing, kWritesBlocked, kWritesMissed, kHandoffDropped, kBehind, kQueued};
 
 void CheckStatistics(const Judge& judge, StopObstacles* out) {
   for (const supervisor::DataNodeReport& node : judge.census().nodes) {
@@ -49,12 +53,17 @@ void CheckShards(const Judge& judge, const model::Node& node, StopObstacles* out
   std::vector<ShardId> unreplicated;
   std::set<std::string> databases;
   std::set<std::string> claimed;
+  const bool fails_writes = judge.OfNode(node.id).Has(kWritesFailing);
   const auto check = [&](const model::Database& database, const model::RetentionPolicy& policy,
                          const model::Shard& shard) {
     if (!shard.owners.Contains(node.id)) return;
     supervisor::fitness::JudgedShard judged = judge.OfShard(shard);
     if (judged.Find(node.id)->conditions.Has(kClaimed)) claimed.insert(database.name);
     judged.RemoveCopiesOn(node);
+    if (fails_writes) {
+      for (auto& copy : judged.copies)
+        copy.conditions = copy.conditions.Without(kTracesOfFailedWrites);
+    }
     if (!judged.copies.empty()) {
       dependent_shards.Check(judged, supervisor::fitness::Purpose::kStandIn);
     } else if (model::ReplicasOf(judge.cluster(), database, policy) > 1 &&
@@ -119,6 +128,9 @@ void CheckQueuesOf(const Judge& judge, const supervisor::DataNodeReport& node,
   for (const auto& [id, shard] : node.activity->pending) {
     const supervisor::DataNodeReport* target = judge.census().Find(id);
     if (target == nullptr || is_responsive(id) != are_targets_responsive) continue;
+    // Such a queue cannot be delivered before a restart, which it outlasts.
+    if (judge.OfNode(id).Has(kWritesFailing) && judge.OfNode(node.node.id).Has(kWritesFailing))
+      continue;
     const model::ShardView found = model::FindShard(judge.cluster(), shard);
     if (!found || !supervisor::IsKept(*found.database, *found.group)) continue;
     targets.insert(target->node.tcp_address +

@@ -7,6 +7,8 @@
 #include <map>
 #include <optional>
 
+#include "base/text/lists.h"
+#include "server/health/disks.h"
 #include "supervisor/census/census_report.h"
 #include "supervisor/placement/capacity.h"
 
@@ -134,6 +136,21 @@ void AddWorkload(const supervisor::CensusReport& report, Instant now, Families& 
             age, to);
 }
 
+void AddDiskSpace(const ClusterFacts& facts, Families& to) {
+  std::vector<MemberDisk> disks = DisksOfMembers(facts);
+  std::erase_if(disks, [](const MemberDisk& disk) { return !disk.space; });
+  if (disks.empty()) return;
+  const auto add = [&](std::string_view name, std::string_view help, auto member) {
+    to.Begin(name, help, MetricType::Gauge);
+    for (const MemberDisk& disk : disks) {
+      to.Value(Number(disk.space.value_or(DiskSpace()).*member),
+               {{"address", disk.address}, {"directories", FormatList(disk.directories, ",")}});
+    }
+  };
+  add("disk_size_bytes", "Size of a file system of a data node or a server.", &DiskSpace::size);
+  add("disk_free_bytes", "Free space on that file system.", &DiskSpace::free);
+}
+
 /// Limits the number of time series in each metric that has a database label.
 constexpr std::size_t kDatabasesWithMetricsMax = 100;
 
@@ -205,6 +222,7 @@ void AddClusterMetrics(const ClusterFacts& facts, Families& to) {
   AddCensus(*facts.health.census, to);
   AddDataNodes(*facts.health.census, facts.instant, to);
   if (facts.watches_activity) AddWorkload(*facts.health.census, facts.instant, to);
+  AddDiskSpace(facts, to);
   AddDatabases(facts, to);
   AddVerdict(facts, to);
 }

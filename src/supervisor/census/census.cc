@@ -200,7 +200,8 @@ Certainty Census::AbsenceSince(const DataNodeReport& node) const {
   return presence.AbsenceSince(node.listing ? node.listing->asked_at : Instant::min());
 }
 
-void Census::NoteGatewayRequest(NodeId id, std::uint64_t start, bool has_long_pool) {
+void Census::NoteGatewayRequest(NodeId id, std::uint64_t start, bool has_long_pool,
+                                const std::vector<std::uint64_t>& damaged_writes) {
   const auto term = CurrentTerm();
   const std::lock_guard lock(mutex_);
   if (!contacts_.contains(id)) return;
@@ -208,6 +209,7 @@ void Census::NoteGatewayRequest(NodeId id, std::uint64_t start, bool has_long_po
   if (!term) return;
   term->gateway_silent_since.erase(id);
   term->has_long_pool[id] = has_long_pool;
+  for (const std::uint64_t shard : damaged_writes) contacts_[id]->damaged_writes.emplace(shard);
 }
 
 void Census::Meet(NodeId id) {
@@ -324,6 +326,8 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving, Term
     term->gateway_silent_since.erase(node.id);
   }
   out.certificate_expiry = env_.nodes.CertificateExpiry(node.tcp_address);
+  out.disks = contact.disks;
+  if (term != nullptr) out.damaged_writes = std::exchange(contact.damaged_writes, {});
   out.last_contact = contact.last_contact;
   out.down_since = contact.down_since;
   out.uploaded_at = contact.uploaded_at;

@@ -15,6 +15,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <tuple>
@@ -105,7 +106,8 @@ class Census {
   /// Whether a data node has shown itself at the node's address. Any user can register any address.
   [[nodiscard]] bool IsKnown(const model::Node& node) const;
   /// After a power cut, a gateway can report a new start before any connection has broken.
-  void NoteGatewayRequest(NodeId id, std::uint64_t start, bool has_long_pool = false);
+  void NoteGatewayRequest(NodeId id, std::uint64_t start, bool has_long_pool = false,
+                          const std::vector<std::uint64_t>& damaged_writes = {});
   /// Links to a node that an operator has added, and checks it, without a wait for its first
   /// announcement. Blocks for less than a second.
   void Meet(NodeId id);
@@ -156,6 +158,8 @@ class Census {
     bool is_unresolved = false;
     Duration clock_offset{};  ///< From this server's clock, at the last ping.
     Duration clock_error{};
+    wire::NodeDisks disks{};
+    std::set<ShardId> damaged_writes;  ///< Those that no report has taken yet.
     PresenceTracker tracker;
     /// Hashes of the shards that the node owns now, and that it owned at its last listing.
     std::uint64_t ownership = 0;

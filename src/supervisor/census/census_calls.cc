@@ -219,6 +219,7 @@ void Census::Ask(const ContactPtr& contact, Instant stale_before) {
   contact->ping_problem = pinged ? "" : pinged.error().message;
   if (pinged) contact->last_contact = env_.clock.WallNow();
   contact->clock_offset = pinged ? pinged->clock_offset : Duration();
+  contact->disks = pinged ? pinged->disks : wire::NodeDisks();
   contact->is_detached = pinged && pinged->is_detached;
   const PresenceTracker before = contact->tracker;
   if (pinged) {

@@ -30,6 +30,7 @@
 #include "supervisor/census/presence.h"
 #include "supervisor/census/unowned_copies.h"
 #include "supervisor/census/usage.h"
+#include "wire/gateway_protocol.h"
 
 namespace almanac::supervisor {
 
@@ -150,6 +151,9 @@ struct DataNodeReport {
   /// `behind`, without the shards that only *silent* senders may owe: those that have been away or
   /// unreadable, and have not been read since its return. Unset while other readings are awaited.
   std::optional<std::set<ShardId>> backlog{};
+  wire::NodeDisks disks{};  ///< From its gateway's response to the last ping.
+  /// On the leader: the shards for which its gateway has withheld a write since the last report.
+  std::set<ShardId> damaged_writes{};
 
   /// Whether the last attempt to list its shards has succeeded, and no later one is overdue.
   [[nodiscard]] bool is_listed() const {

@@ -26,12 +26,12 @@ bool HasSkippedFirstAttempt(const NodeActivity& sender, const datanode::Deliveri
   return sender.asked_at - since >= kNextAttemptWithin;
 }
 
+}  // namespace
+
 bool IsReadToItsEnd(const datanode::Deliveries& queue) {
   return queue.bytes_read == queue.bytes_written ||
          queue.bytes_read + kQueueFrameBytes * (queue.succeeded + 1) == queue.disk_bytes;
 }
-
-}  // namespace
 
 bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, bool is_lossy, Instant now) {
   const bool has_succeeded = listed.succeeded > deliveries.succeeded;

@@ -16,6 +16,9 @@
 
 namespace almanac::supervisor {
 
+/// Whether the queue has delivered all that it was given, or all that its file has.
+[[nodiscard]] bool IsReadToItsEnd(const datanode::Deliveries& queue);
+
 /// The target node and the shard.
 using QueueKey = std::pair<NodeId, ShardId>;
 

@@ -51,7 +51,7 @@ MergeReport CheckCopy(const Operation& operation, const std::string& node) {
         reader.EnsureSafeToFlush().and_then([&] { return reader.Stream(nullptr, check_file); });
     if (files) return {.outcome = Outcome::kDone};
     if (reader.streams().TakeFileGoneFlag() && checks < kChecksMax) continue;
-    const Failure failure = FirstReadFailure(files.error()).value();
+    const Failure failure = FirstReadFailure(files.error()).error();
     return {failure.outcome, failure.reason};
   }
 }
@@ -60,7 +60,7 @@ MergeReport CheckCopy(const Operation& operation, const std::string& node) {
 MergeReport MergeUnowned(const Operation& operation, const Pair& pair, MergeOptions options) {
   datanode::Witness& witness = operation.shared.witness;
   const auto failed = [](const Error& error) {
-    const Failure failure = FirstReadFailure(error).value();
+    const Failure failure = FirstReadFailure(error).error();
     return MergeReport{failure.outcome, failure.reason};
   };
   bool has_old_log = false;
@@ -142,7 +142,7 @@ class FileRelay {
             .and_then([&](KnownFiles all) { return Accept(source, std::move(all)); });
     if (relayed) return {};
     if (!failure_ && sent_ && !writer.stop().stop_requested()) {
-      failure_ = ReadFailure(relayed.error(), Side::kSource).value();
+      failure_ = ReadFailure(relayed.error(), Side::kSource).error();
     }
     return std::unexpected(relayed.error());
   }

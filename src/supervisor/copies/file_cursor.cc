@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/go/go_time.h"
 #include "datanode/point_encoder.h"
 #include "tsm/packed_index.h"
 
@@ -170,6 +171,21 @@ Status FileCursor::CheckBlocks() {
   return {};
 }
 
+void FileCursor::RemoveMisdated() {
+  if (scratch_.empty() || group_.Contains({scratch_.times.front(), scratch_.times.back()})) return;
+  const Operation& operation = streams_.operation();
+  if (!std::ranges::contains(operation.shard.first_owners, streams_.node())) return;
+  const bool is_early = scratch_.times.front() < group_.first;
+  operation.progress.misdated = std::make_shared<const std::string>(
+      "skipped points outside the shard's time on " + streams_.node() + ", such as " +
+      datanode::DescribeKey(index_->key()) + " at " +
+      FormatGoTime(WallTime{is_early ? scratch_.times.front() : scratch_.times.back()}));
+  std::vector<tsm::TimeRange> outside;
+  if (is_early) outside.push_back({.last = group_.first - 1});
+  if (scratch_.times.back() > group_.last) outside.push_back({.first = group_.last + 1});
+  scratch_.Remove(outside);
+}
+
 Status FileCursor::DecodeBlock() {
   const auto block = PeekBlock();
   if (!block) return std::unexpected(block.error());
@@ -177,6 +193,7 @@ Status FileCursor::DecodeBlock() {
     return AnnotateWithFile(decoded.error());
   DropBlock();
   scratch_.Remove(deleted_);
+  RemoveMisdated();
   if (scratch_.empty()) return {};
   if (!group_.Contains({scratch_.times.front(), scratch_.times.back()})) {
     return AnnotateWithFile(
@@ -184,14 +201,14 @@ Status FileCursor::DecodeBlock() {
              datanode::DescribeKey(index_->key()) +
                  " has points outside the time of the shard group, so this is a copy of "
                  "another shard")
-            .value());
+            .error());
   }
   if (has_decoded() || std::ranges::adjacent_find(scratch_.times) != scratch_.times.end()) {
     if (decoded_.size() - taken_ > tsm::kBlockValuesMax ||
         decoded_.text.size() > tsm::kBlockBytesMax) {
       return AnnotateWithFile(
           Fail(ErrorCode::kExhausted, "too many of its blocks overlap; retry after a compaction")
-              .value());
+              .error());
     }
     MergedValues merged;
     merged.Overlay(scratch_.type, {&decoded_, taken_, decoded_.size()},

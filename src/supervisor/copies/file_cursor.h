@@ -69,6 +69,7 @@ class FileCursor {
   [[nodiscard]] Status ChargeStream();
   [[nodiscard]] Status SkipBlock();
   [[nodiscard]] Status DecodeBlock();
+  void RemoveMisdated();
   [[nodiscard]] std::unexpected<Error> AnnotateWithFile(const Error& error) const;
 
   FileStreams& streams_;

@@ -38,6 +38,9 @@ struct ShardIdentity {
   std::string policy;
   std::int64_t start = 0;  ///< Of its group, in Unix nanoseconds; inclusive.
   std::int64_t end = 0;    ///< Exclusive, and not shortened by a truncation.
+  /// The nodes that have owned the shard since its creation. On these, a value outside its times is
+  /// a *misdated* one, as from a cut handoff record. It is skipped, and proves no other identity.
+  std::vector<std::string> first_owners{};
 };
 
 /// Two copies of one shard. Nodes are named by their TCP addresses.
@@ -153,6 +156,7 @@ struct MergeReport {
   /// Hashes of the key, the time and the source's value of differing points. It keeps the lowest,
   /// so that two merges choose the same points.
   std::set<std::uint64_t> difference_sample{};
+  std::string misdated{};  ///< The caller's copy of Progress::misdated.
 
   /// Each value of the source was in the destination's flushed files.
   [[nodiscard]] bool IsSettled() const {
@@ -204,6 +208,8 @@ struct Progress {
   std::atomic<std::uint64_t> values_written{0};
   /// True while the operation repeats a read, because the node has replaced files.
   std::atomic<bool> reads_again{false};
+  /// Names the last misdated value that was skipped; see ShardIdentity::first_owners.
+  std::atomic<std::shared_ptr<const std::string>> misdated{};
   std::shared_ptr<TaskMemory> memory{};  ///< For the implementation.
   /// If set, a merge calls this before each write, and ends with kRetry if it returns a reason. A
   /// long merge can outlast the restart of a node on another disk.

@@ -11,7 +11,8 @@
 namespace almanac::supervisor {
 
 void VerdictDesk::Hold(VerdictRequest request) {
-  census_.NoteGatewayRequest(request.node, request.start, request.has_long_pool);
+  census_.NoteGatewayRequest(request.node, request.start, request.has_long_pool,
+                             request.damaged_writes);
   Held other{std::move(request), clock_.Now() + wire::kReadVerdictHold};
   if (const std::lock_guard lock(mutex_); !is_stopped_) std::swap(held_[other.request.node], other);
   if (other.request.done) {

@@ -14,6 +14,7 @@
 #include <optional>
 #include <set>
 #include <tuple>
+#include <vector>
 
 #include "base/os/thread.h"
 #include "store/store.h"
@@ -28,7 +29,8 @@ struct VerdictRequest {
   std::optional<std::uint64_t> known{};  ///< The id of the gateway's present verdict.
   /// Runs once, on any thread. kUnavailable if this server cannot judge the node.
   std::function<void(const Result<ReadVerdict>&)> done = nullptr;
-  bool has_long_pool = false;  ///< See wire::kLongPoolHeader.
+  bool has_long_pool = false;                   ///< See wire::kLongPoolHeader.
+  std::vector<std::uint64_t> damaged_writes{};  ///< See wire::kDamagedWritesHeader.
 };
 
 /// Thread-safe. Without requests, it does no work.

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/go/go_time.h"
 #include "base/numbers.h"
+#include "model/conditions/doubts.h"
 #include "model/jobs/move_tasks.h"
 #include "model/jobs/shard_jobs.h"
 #include "supervisor/census/census_report.h"
@@ -69,6 +71,20 @@ std::optional<StartingShard> FindStartingShard(const model::Cluster& cluster,
 copies::ShardIdentity IdentityOf(ShardId id, const model::ShardView& shard) {
   return {id, shard.database->name, shard.policy->name, shard.group->start_time,
           shard.group->end_time};
+}
+
+copies::ShardIdentity IdentityWithOwners(const model::Cluster& cluster, ShardId id) {
+  const model::ShardView shard = model::FindShard(cluster, id);
+  CHECK(static_cast<bool>(shard));
+  copies::ShardIdentity identity = IdentityOf(id, shard);
+  for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
+    if (shard.owners->Contains(node.id) &&
+        model::StateOfCopy(model::ObservationsOf(cluster).copies, id, node.id).reset_in ==
+            LogIndex()) {
+      identity.first_owners.push_back(node.tcp_address);
+    }
+  }
+  return identity;
 }
 
 std::string WhyNotRemoveNow(const model::Cluster& cluster, ShardId shard, NodeId node, WallTime now,

@@ -19,6 +19,8 @@ namespace almanac::supervisor {
 
 /// `shard` must be the result of a successful lookup.
 [[nodiscard]] copies::ShardIdentity IdentityOf(ShardId id, const model::ShardView& shard);
+/// The same with its first owners. The shard must exist.
+[[nodiscard]] copies::ShardIdentity IdentityWithOwners(const model::Cluster& cluster, ShardId id);
 
 /// A node that deletes a shard drops the ids of the series that only this shard has. If another
 /// shard of the database begins to use one at that moment, its index loses the series. That is

@@ -251,6 +251,13 @@ std::set<QueueKey> HandoffLosses::Observe(const CensusReport& report, NodeId sen
   for (const auto& [key, queue] : listed) {
     QueueAccount& account = own.queues[key];
     if (account.Update(queue, now.asked_at)) AddLoss(key, missed);
+    // A sender that cuts off a few bytes hides them among those that it has delivered.
+    const model::CopyState copy =
+        model::StateOfCopy(model::ObservationsOf(*report.cluster).copies, key.second, key.first);
+    if (queue.bytes_written > queue.bytes_read && IsReadToItsEnd(queue) &&
+        FindDoubt(copy, model::DoubtCause::kDroppedHandoff) != nullptr) {
+      account.NoteReportedLoss();
+    }
     if (account.has_lost()) lossy.insert(key);
   }
   return lossy;

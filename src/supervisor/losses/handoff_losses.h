@@ -37,6 +37,9 @@ class QueueAccount {
   /// Returns whether the queue has lost a write that no earlier call has reported.
   bool Update(const datanode::Deliveries& listed, Instant now);
 
+  /// Another witness has reported what the queue lacks.
+  void NoteReportedLoss() { has_lost_ = true; }
+
   /// Whether only a later reading of the same queue could have ruled out a loss.
   [[nodiscard]] bool HasUnexplainedBacklog() const;
   [[nodiscard]] bool has_lost() const { return has_lost_; }

@@ -29,6 +29,11 @@ void LossInference::Complete(CensusReport* draft, std::vector<NodeResponse> resp
   if (term == nullptr) return FindWhatIsOwed(draft, nullptr);
   signs_.Fill(&state->readings, draft);
   FindWhatIsOwed(draft, &state->catch_up);
+  for (const DataNodeReport& node : draft->nodes) {
+    for (const ShardId shard : node.damaged_writes) {
+      draft->missed_writes.push_back({shard, node.node.id, model::DoubtCause::kDroppedHandoff});
+    }
+  }
   if (!state->review) {
     state->review =
         std::make_shared<const CopyReview>(CopyReview{.changes = last_review_->changes});

@@ -417,9 +417,9 @@ Result<PlannedJob> JobStarter::MakePlan(const ShardOrder& order, const model::Sh
       placement::LayoutOf(*cluster, **census, now,
                           {order.shard, earlier == nullptr ? model::JobId() : earlier->id,
                            ignores_stalled_jobs, env_.capacity_percent, order.database});
-  if (order.kind == OrderKind::kHeal && order.nodes.empty() && earlier == nullptr) {
+  layout.is_urgent = order.kind == OrderKind::kHeal || order.kind == OrderKind::kRepair;
+  if (order.kind == OrderKind::kHeal && order.nodes.empty() && earlier == nullptr)
     env_.verifier.MarkFlaws(*cluster, **census, &layout);
-  }
   return PlanJob(order, std::move(cluster), **census, now, std::move(layout), earlier);
 }
 

@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The size that an operator declares for a data node, which does not report its free space.
+// The size that an operator declares for a data node.
 //
 // Layer: supervisor/placement. Pure.
 #pragma once

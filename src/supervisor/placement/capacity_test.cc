@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "supervisor/placement/room.h"
+
 namespace almanac::supervisor::placement {
 namespace {
 
@@ -19,6 +21,21 @@ TEST(Capacity, IsNothingForWhatIsNoSize) {
                            "99999PiB", "GB", "2TB "}) {
     EXPECT_EQ(ParseCapacity(text), std::nullopt) << text;
   }
+}
+
+TEST(Capacity, ASharedDiskCountsOnceAndAHealMayExceedThePercentage) {
+  Layout layout{.nodes = {{NodeId(1), "a"}, {NodeId(2), "b"}, {NodeId(3), "unknown"}},
+                .shards = {},
+                .capacity_percent = 85};
+  layout.nodes[0].disk = layout.nodes[1].disk = ShardDisk{{1000, 300, 7}, 2};
+  Room room(layout);
+  EXPECT_TRUE(room.Has(1, 100));
+  room.Reserve(0, 100);
+  EXPECT_FALSE(room.Has(1, 100));
+  EXPECT_TRUE(room.Has(2, 100'000));
+  layout.is_urgent = true;
+  EXPECT_TRUE(room.Has(1, 100));
+  EXPECT_FALSE(room.Has(1, 101)) << "its compaction needs its size again";
 }
 
 }  // namespace

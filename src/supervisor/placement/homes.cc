@@ -159,7 +159,7 @@ std::size_t Homes::CountZoneConflicts(DatabaseIndex database, std::size_t rank,
 
 bool Homes::Fits(DatabaseIndex database, std::size_t rank, NodeIndex node) const {
   const bool receives = layout_.nodes[node].receives_shards();
-  if (!layout_.nodes[node].capacity && receives) return true;
+  if (layout_.nodes[node].size() == 0 && receives) return true;
   bool lacks_any = false;
   std::int64_t bytes = 0;
   std::int64_t largest = 0;

@@ -6,6 +6,7 @@
 // Layer: supervisor/placement. Plain values.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "base/strong_id.h"
+#include "supervisor/census/space.h"
 #include "supervisor/fitness/table.h"
 
 namespace almanac::supervisor::placement {
@@ -36,7 +38,13 @@ struct Node {
   std::optional<std::uint64_t> capacity = {};  ///< As the operator declared it; above 0.
   std::uint64_t listed_bytes = 0;    ///< Of all its copies, also those outside the layout.
   std::uint64_t arriving_bytes = 0;  ///< What unfinished jobs will add.
+  std::optional<ShardDisk> disk = {};
 
+  /// Its part of its disk, within its capacity. 0 if neither is known.
+  [[nodiscard]] std::uint64_t size() const {
+    const std::uint64_t part = disk ? disk->space.size / disk->nodes : capacity.value_or(0);
+    return std::min(part, capacity.value_or(part));
+  }
   [[nodiscard]] bool is_up() const { return !conditions.Has(fitness::Condition::kDown); }
   [[nodiscard]] bool is_draining() const { return conditions.Has(fitness::Condition::kDraining); }
   [[nodiscard]] bool is_full() const { return conditions.Has(fitness::Condition::kFull); }
@@ -94,6 +102,8 @@ struct Layout {
   std::vector<Shard> shards;
   std::uint64_t capacity_percent = 100;  ///< How far a plan may fill a node.
   std::vector<Database> databases = {};
+  /// The plan restores replicas, so a disk needs only room for a copy and its compaction.
+  bool is_urgent = false;
 
   [[nodiscard]] fitness::Conditions ConditionsOf(const Replica& replica) const {
     return replica.conditions.With(nodes[replica.node].conditions);

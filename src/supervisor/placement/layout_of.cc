@@ -35,6 +35,7 @@ class LayoutBuilder {
           {node.id, node.tcp_address, std::string(marks.ZoneOf(node.id)), judge_.OfNode(node.id)});
       Node& added = layout_.nodes.back();
       added.capacity = CapacityOf(cluster, node.id);
+      added.disk = ShardDiskOf(census, node.id);
       added.listed_bytes = report == nullptr ? 0 : report->bytes();
     }
     layout_.capacity_percent = scope.capacity_percent;

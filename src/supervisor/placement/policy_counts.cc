@@ -10,13 +10,13 @@ PolicyCounts::PolicyCounts(const Layout& layout) {
   double declared = 0;
   double declaring = 0;
   for (const Node& node : layout.nodes) {
-    declared += static_cast<double>(node.capacity.value_or(0));
-    declaring += node.capacity ? 1 : 0;
+    declared += static_cast<double>(node.size());
+    declaring += node.size() > 0 ? 1 : 0;
   }
   for (const Node& node : layout.nodes) {
     if (node.keeps_shards()) active_.push_back(shares_.size());
-    shares_.push_back(node.capacity ? static_cast<double>(*node.capacity) * declaring / declared
-                                    : 1);
+    shares_.push_back(node.size() > 0 ? static_cast<double>(node.size()) * declaring / declared
+                                      : 1);
   }
   std::size_t policies = 0;
   for (const Shard& shard : layout.shards) policies = std::max(policies, shard.policy + 1);

@@ -52,28 +52,50 @@ Room::Room(const Layout& layout) : layout_(layout), nodes_(layout.nodes.size()) 
   for (NodeIndex at = 0; at < nodes_.size(); ++at) {
     const Node& node = layout.nodes[at];
     nodes_[at].held = SumOfSizes(std::max(nodes_[at].held, node.listed_bytes), node.arriving_bytes);
+    if (node.disk) added_[node.disk->space.file_system] += node.arriving_bytes;
   }
+}
+
+bool Room::FitsDisk(NodeIndex node, std::uint64_t bytes, std::uint64_t largest) const {
+  const std::optional<ShardDisk>& disk = layout_.nodes[node].disk;
+  if (!disk || bytes == 0) return true;
+  const std::uint64_t added = SumOfSizes(added_.at(disk->space.file_system), bytes);
+  return SumOfSizes(added, largest) <= disk->space.free &&
+         (layout_.is_urgent ||
+          !IsFilling(disk->space, disk->own_bytes, layout_.capacity_percent, added));
 }
 
 bool Room::Has(NodeIndex node, std::int64_t bytes, std::int64_t largest) const {
   const Node& of = layout_.nodes[node];
   const auto size = static_cast<std::uint64_t>(bytes);
-  return !of.is_full() &&
+  const std::uint64_t compacted =
+      std::max(static_cast<std::uint64_t>(largest), nodes_[node].largest);
+  return !of.is_full() && FitsDisk(node, size, compacted) &&
          (!of.capacity ||
-          FitsCapacity(*of.capacity, layout_.capacity_percent, nodes_[node].held, size,
-                       std::max(static_cast<std::uint64_t>(largest), nodes_[node].largest)));
+          FitsCapacity(*of.capacity, layout_.capacity_percent, nodes_[node].held, size, compacted));
 }
 
 std::string Room::WhyNot(NodeIndex node, std::int64_t bytes) const {
   const Node& of = layout_.nodes[node];
   if (of.is_full()) return FullText(of.address);
+  const auto size = static_cast<std::uint64_t>(bytes);
+  if (of.disk && (!of.capacity || !FitsDisk(node, size, std::max(size, nodes_[node].largest)))) {
+    return "the disk of " + of.address + " has " + FormatBytes(of.disk->space.free) + " free of " +
+           FormatBytes(of.disk->space.size) + ", which is too little for " + FormatBytes(size) +
+           " more and their compaction" +
+           (layout_.is_urgent ? "" : " within " + std::to_string(layout_.capacity_percent) + " %") +
+           "; free space there, or use another node";
+  }
   return NoCapacityText(of.address, of.capacity.value_or(0), layout_.capacity_percent,
-                        nodes_[node].held, static_cast<std::uint64_t>(bytes));
+                        nodes_[node].held, size);
 }
 
 void Room::Reserve(NodeIndex node, std::int64_t bytes) {
   Space& space = nodes_[node];
   space.held += static_cast<std::uint64_t>(bytes);
+  if (const auto& disk = layout_.nodes[node].disk) {
+    added_[disk->space.file_system] += static_cast<std::uint64_t>(bytes);
+  }
   if (bytes > 0) space.largest = std::max(space.largest, static_cast<std::uint64_t>(bytes));
 }
 
@@ -85,8 +107,7 @@ void Room::AppendWarnings(std::vector<std::string>* warnings) const {
                             ? "one node gets no shards: " + node.WhyNoDestination()
                             : node.address + " gets fewer shards, to stay within " +
                                   std::to_string(layout_.capacity_percent) +
-                                  " % of its capacity of " +
-                                  FormatBytes(node.capacity.value_or(0)));
+                                  " % of its capacity of " + FormatBytes(node.size()));
   }
 }
 

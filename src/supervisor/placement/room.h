@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -54,8 +55,12 @@ class Room {
     bool is_short = false;
   };
 
+  [[nodiscard]] bool FitsDisk(NodeIndex node, std::uint64_t bytes, std::uint64_t largest) const;
+
   const Layout& layout_;
   std::vector<Space> nodes_;
+  std::map<std::uint64_t, std::uint64_t>
+      added_;  ///< By unfinished jobs and this plan, for each file system.
 };
 
 }  // namespace almanac::supervisor::placement

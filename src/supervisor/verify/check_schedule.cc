@@ -13,6 +13,7 @@
 #include "supervisor/census/activity.h"
 #include "supervisor/census/disk_identity.h"
 #include "supervisor/census/shard_notes.h"
+#include "supervisor/jobs/removal_window.h"
 #include "supervisor/losses/copy_review.h"
 
 namespace almanac::supervisor {
@@ -113,7 +114,7 @@ std::vector<ReplicaCheck> ShardsToCompare(const model::Cluster& cluster,
   const auto busy = model::BusyShards(model::JobsOf(cluster));
   const auto queued = report.QueuedCopies();
   std::vector<ReplicaCheck> changed;
-  const auto visit = [&](const model::Database& database, const model::RetentionPolicy& policy,
+  const auto visit = [&](const model::Database&, const model::RetentionPolicy&,
                          const model::ShardGroup& group) {
     for (const model::Shard& shard : group.shards) {
       const std::optional<std::uint64_t> listings = report.HashOfListings(shard);
@@ -127,8 +128,7 @@ std::vector<ReplicaCheck> ShardsToCompare(const model::Cluster& cluster,
                                 verdict->problem.empty() &&
                                 !MayHaveNewIndex(report, shard, *verdict);
       if (is_unchanged && !MayGainDigests(report, shard, *verdict)) continue;
-      ReplicaCheck check{
-          {shard.id, database.name, policy.name, group.start_time, group.end_time}, {}, *listings};
+      ReplicaCheck check{IdentityWithOwners(cluster, shard.id), {}, *listings};
       if (is_unchanged) check.urgency = CheckUrgency::kDigests;
       for (const model::ShardOwner& owner : shard.owners) {
         const DataNodeReport* node = report.Find(owner.node_id);

@@ -190,6 +190,11 @@ void Read(Line& l, RestoreNodeLabels& c) {
   c.nodes.push_back({.node = NodeId(l.Number("node")), .labels = ReadLabels(l)});
 }
 void Read(Line& l, SetNodeDraining& c) { c = {NodeId(l.Number("node")), l.Flag("draining")}; }
+void Read(Line& l, SetFreeSpace& c) {
+  for (const std::string& pair : l.Texts("free")) {
+    c.nodes.push_back({NodeId(std::stoull(pair)), std::stoull(pair.substr(pair.find(':') + 1))});
+  }
+}
 void Read(Line& l, SetZoneLabel& c) { c = {l.Text("key")}; }
 void Read(Line& l, ForgetCopies& c) {
   c.records.push_back({ShardId(l.Number("shard")), NodeId(l.Number("node")),

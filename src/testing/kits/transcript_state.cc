@@ -263,6 +263,8 @@ void DumpShardJobs(const Cluster& cluster, std::vector<std::string>& lines) {
       line += Shown("label", label.key + ":" + label.value);
     if (marks.is_draining) line += " draining=true";
     if (marks.has_unknown_copies) line += " unknown-copies=true";
+    if (marks.free_bytes > 0) line += Shown("free", marks.free_bytes);
+    if (marks.new_homes > 0) line += Shown("new-homes", marks.new_homes);
     lines.push_back(line);
   }
   CopyRecordsOf(cluster).by_copy.ForEach([&](const auto&, const CopyRecord& record) {

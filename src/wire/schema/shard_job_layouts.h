@@ -104,9 +104,24 @@ template <>
 struct Layout<model::NodeMarks> {
   using T = model::NodeMarks;
   static constexpr auto kRows =
-      std::tuple{Required(1, "node", &T::node), Repeated(2, "labels", &T::labels),
+      std::tuple{Required(1, "node", &T::node),
+                 Repeated(2, "labels", &T::labels),
                  Required(3, "is_draining", &T::is_draining),
-                 Required(4, "has_unknown_copies", &T::has_unknown_copies)};
+                 Required(4, "has_unknown_copies", &T::has_unknown_copies),
+                 Defaulted(5, "free_bytes", &T::free_bytes),
+                 Defaulted(6, "new_homes", &T::new_homes)};
+};
+
+template <>
+struct Layout<model::NodeSpace> {
+  using T = model::NodeSpace;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "free_bytes", &T::free_bytes)};
+};
+
+template <>
+struct Layout<model::SetFreeSpace> {
+  static constexpr auto kRows = std::tuple{Repeated(1, "nodes", &model::SetFreeSpace::nodes)};
 };
 
 template <>

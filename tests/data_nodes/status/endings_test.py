@@ -24,6 +24,7 @@ UNRELATED = {
                                    "gateway-silent",
     "continuous queries": "continuous-queries-ahead continuous-queries-stopped continuous-queries-unsafe "
                           "continuous-queries-idle",
+    "free space, which only gateways report; see free_space_test": "disk-filling disk-too-full",
     "the operator's choices": "maintenance data-node-filling groups-divided pool-idle-time single-replica-inherited",
 }
 #: The reasons that have the remedy of another one, and share its scenario.

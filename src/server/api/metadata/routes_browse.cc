@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <charconv>
 #include <map>
+#include <ranges>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,7 +16,7 @@
 
 #include "base/go/go_duration.h"
 #include "base/go/go_time.h"
-#include "base/text/ascii.h"
+#include "model/apply/lower_case.h"
 #include "model/jobs/barrier_database.h"
 #include "model/lookups.h"
 #include "model/placement/homes.h"
@@ -22,6 +24,9 @@
 #include "server/api/routes.h"
 #include "server/health/shard_map.h"
 #include "supervisor/census/census.h"
+#include "supervisor/census/shard_notes.h"
+#include "supervisor/fitness/standing.h"
+#include "supervisor/losses/copy_review.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -78,20 +83,45 @@ void Browse(const CallPtr& call, Browser browse) {
   });
 }
 
-bool ContainsIgnoreCase(std::string_view text, std::string_view part) {
-  for (std::size_t at = 0; at + part.size() <= text.size(); ++at) {
-    if (EqualsIgnoreCase(text.substr(at, part.size()), part)) return true;
-  }
-  return false;
+/// Whether `name` contains each of the words in `search`, which is in lower case.
+bool HasAllWords(std::string_view name, std::u32string_view search) {
+  const std::u32string lower = model::LowerCasePoints(name);
+  return std::ranges::all_of(std::views::split(search, U' '), [&](const auto& word) {
+    return lower.contains(std::u32string_view(word));
+  });
 }
 
-/// The census lists a bounded number of faults, the worst first.
-struct FaultCount {
-  std::size_t unavailable = 0;  ///< Includes ownerless shards.
-  std::size_t under_replicated = 0;
-};
+using FaultCount = std::map<ShardState, std::size_t>;
 /// By database and policy.
 using FaultCounts = std::map<std::string_view, std::map<std::string_view, FaultCount>>;
+
+/// The census lists a bounded number of faults, the worst first. A shard that is lost or doubted
+/// can be without one.
+FaultCounts CountFaults(const supervisor::CensusReport& census) {
+  std::set<ShardId> shards(std::from_range, supervisor::LostShards(*census.cluster));
+  for (const supervisor::ShardFault& fault : census.shards->faults) shards.insert(fault.shard);
+  if (census.review) {
+    for (const model::CopyState& copy : census.review->doubted) shards.insert(copy.shard);
+  }
+  const supervisor::fitness::Judge judge(census);
+  FaultCounts counts;
+  for (const ShardId id : shards) {
+    const model::ShardView shard = model::FindShard(*census.cluster, id);
+    if (!shard || !supervisor::IsKept(*shard.database, *shard.group)) continue;
+    const ShardState state =
+        StateOfShard(judge, id,
+                     Classify(judge, {id, shard.owners->list(), {}},
+                              model::ReplicasOf(*census.cluster, *shard.database, *shard.policy)));
+    if (state != ShardState::kHealthy) ++counts[shard.database->name][shard.policy->name][state];
+  }
+  return counts;
+}
+
+boost::json::object StatesJson(const FaultCount& counts) {
+  boost::json::object out;
+  for (const auto& [state, count] : counts) out[Name(state)] = count;
+  return out;
+}
 
 boost::json::object BrowsedDatabaseJson(const model::Database& database, FaultCounts& faults,
                                         const supervisor::CensusReport& census) {
@@ -101,6 +131,8 @@ boost::json::object BrowsedDatabaseJson(const model::Database& database, FaultCo
     const std::uint64_t bytes = supervisor::SizeOfPolicy(census, policy).all_bytes;
     total_bytes += bytes;
     if (policies.size() == kPoliciesListedMax) return;
+    FaultCount counts = faults[database.name][policy.name];
+    boost::json::object states = StatesJson(counts);
     policies.push_back(boost::json::object{
         {"name", policy.name},
         {"default", policy.name == database.default_retention_policy},
@@ -110,8 +142,11 @@ boost::json::object BrowsedDatabaseJson(const model::Database& database, FaultCo
         {"groups", policy.shard_groups.summary().live_count},
         {"bytes", bytes},
         {"subscriptions", policy.subscriptions.size()},
-        {"unavailable", faults[database.name][policy.name].unavailable},
-        {"under-replicated", faults[database.name][policy.name].under_replicated}});
+        {"unavailable", counts[ShardState::kUnavailable] + counts[ShardState::kOwnerless] +
+                            counts[ShardState::kLost]},
+        {"under-replicated",
+         counts[ShardState::kUnderReplicated] + counts[ShardState::kIncomplete]},
+        {"states", std::move(states)}});
   });
   return {{"name", database.name},
           {"bytes", total_bytes},
@@ -135,20 +170,19 @@ void SortLargestFirst(const supervisor::CensusReport& census,
 Result<boost::json::object> BrowseDatabases(Call& call, const model::Cluster& cluster,
                                             const BrowseQuery& query) {
   const auto census = call.context().data.census.report();
-  FaultCounts faults;
+  FaultCounts faults = CountFaults(*census);
   std::map<std::string_view, int> urgency;  // The lowest comes first.
   urgency[datanode::kMonitorDatabaseName] = 1;
-  for (const supervisor::ShardFault& fault : census->shards->faults) {
-    const bool is_readable = fault.standing.health == supervisor::ShardHealth::kUnderReplicated;
-    FaultCount& count = faults[fault.database][fault.policy];
-    ++(is_readable ? count.under_replicated : count.unavailable);
-    urgency[fault.database] = std::min(urgency[fault.database], is_readable ? -1 : -2);
+  for (const auto& [database, policies] : faults) {
+    for (const auto& [policy, counts] : policies) {
+      urgency[database] = std::min(urgency[database], -std::to_underlying(counts.rbegin()->first));
+    }
   }
-  const std::string search = call.Parameter("search");
+  const std::u32string search = model::LowerCasePoints(call.Parameter("search"));
   std::vector<const model::Database*> found;
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
     if (model::IsBarrierDatabase(database.name)) return;
-    if (ContainsIgnoreCase(database.name, search)) found.push_back(&database);
+    if (HasAllWords(database.name, search)) found.push_back(&database);
   });
   std::ranges::sort(found, {}, [&](const model::Database* database) {
     const auto rank = urgency.find(database->name);
@@ -189,7 +223,8 @@ boost::json::object MapColumnJson(const ShardMapColumn& column) {
                                   {"under-replicated", cell.under_replicated},
                                   {"unavailable", cell.unavailable},
                                   {"moving", cell.moving},
-                                  {"bytes", cell.bytes}};
+                                  {"bytes", cell.bytes},
+                                  {"states", StatesJson(cell.states)}};
     for (const CopyActivity activity : kCopyActivities) {
       const auto found = cell.activities.find(activity);
       counts[Name(activity)] = found == cell.activities.end() ? 0 : found->second;
@@ -255,6 +290,7 @@ boost::json::object MappedShardJson(const MappedShard& mapped,
           {"start", MapTime(mapped.group->start_time)},
           {"end", MapTime(mapped.group->effective_end())},
           {"health", std::string(Name(standing.health))},
+          {"state", Name(mapped.state)},
           {"wanted", standing.wanted},
           {"job", mapped.busy.job.value()},
           {"activities", ActivitiesJson(mapped, census)},

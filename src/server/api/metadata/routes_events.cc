@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // GET /events: one page of the history of changes.
 #include <algorithm>
+#include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -29,6 +31,7 @@ constexpr std::chrono::milliseconds kEventCheckInterval{100};
 struct EventQuery {
   model::EventFilter filter;
   Duration wait{};
+  std::optional<std::uint64_t> before{};
 };
 
 /// A time, or a duration before `now`.
@@ -47,6 +50,10 @@ Result<EventQuery> ParseEventQuery(Call& call) {
   const auto after = ParseUnsigned(form.Get("after").value_or("0"));
   if (!after) return Fail(ErrorCode::kInvalid, "after must be the id of an event, or 0");
   query.filter.after = *after;
+  if (const auto text = form.Get("before")) {
+    query.before = ParseUnsigned(*text);
+    if (!query.before) return Fail(ErrorCode::kInvalid, "before must be the id of an event");
+  }
   query.filter.limit = kEventsPerPage;
   if (const auto text = form.Get("limit")) {
     const auto limit = ParseUnsigned(*text);
@@ -84,6 +91,25 @@ boost::json::object EventJson(const model::Event& event) {
           {"address", event.origin.address}};
 }
 
+void ReplyWithEvents(const CallPtr& call, std::span<const model::Event* const> found,
+                     std::uint64_t next, bool more) {
+  boost::json::array events;
+  for (const model::Event* event : found) events.push_back(EventJson(*event));
+  call->Json(boost::json::serialize(
+      boost::json::object{{"events", std::move(events)}, {"next", next}, {"more", more}}));
+}
+
+/// Responds with the newest matches whose ids are below `before`. Runs on a worker.
+void AnswerEventsBefore(const CallPtr& call, model::EventFilter filter, std::uint64_t before) {
+  const auto view = call->context().store.view();
+  const model::EventHistory& history = model::EventsOf(view->cluster->private_state());
+  const std::size_t limit = std::exchange(filter.limit, model::kEventsMax);
+  auto found = history.Select(filter);
+  std::erase_if(found, [&](const model::Event* event) { return event->id >= before; });
+  ReplyWithEvents(call, std::span(found).last(std::min(limit, found.size())), history.last_id(),
+                  found.size() > limit);
+}
+
 /// Responds when an event matches or the deadline has passed. Runs on the call's loop.
 void AnswerEvents(const CallPtr& call, model::EventFilter filter, Deadline deadline) {
   const ApiContext& context = call->context();
@@ -100,10 +126,7 @@ void AnswerEvents(const CallPtr& call, model::EventFilter filter, Deadline deadl
   }
   // `view` keeps the events alive.
   auto reply = [call, view, found, next = filter.after, more = filter.after < history.last_id()] {
-    boost::json::array events;
-    for (const model::Event* event : found) events.push_back(EventJson(*event));
-    call->Json(boost::json::serialize(
-        boost::json::object{{"events", std::move(events)}, {"next", next}, {"more", more}}));
+    ReplyWithEvents(call, found, next, more);
   };
   if (found.size() <= kEventsOnLoopMax) return reply();
   OnBulkWorker(call, std::move(reply));
@@ -115,8 +138,9 @@ void GetEvents(const CallPtr& call) {
   auto query = ParseEventQuery(*call);
   if (!query) return call->Fail(query.error());
   const Deadline deadline = call->context().clock.Now() + query->wait;
-  AnswerCaughtUp(call, [call, filter = std::move(query->filter), deadline] {
-    AnswerEvents(call, filter, deadline);
+  AnswerCaughtUp(call, [call, filter = std::move(query->filter), before = query->before, deadline] {
+    if (!before) return AnswerEvents(call, filter, deadline);
+    OnBulkWorker(call, [call, filter, id = *before] { AnswerEventsBefore(call, filter, id); });
   });
 }
 

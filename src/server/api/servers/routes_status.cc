@@ -186,6 +186,7 @@ void ReplyStatus(const CallPtr& call, const ClusterFacts& facts) {
       {"reported_by", facts.health.self_http},
       {"servers", StatusServersJson(facts, status)},
       {"data_nodes", StatusNodesJson(facts)},
+      {"disks", DisksJson(facts)},
       {"shards", StatusShardsJson(*facts.health.census, status)},
       {"verification", call->context().data.verifier.is_enabled() ? "on" : "off"},
       {"jobs", StatusJobsJson(*facts.cluster, call->context().jobs.starter.driver())},

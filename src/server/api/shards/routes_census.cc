@@ -25,6 +25,7 @@
 #include "server/api/routes.h"
 #include "server/api/shards/truncation.h"
 #include "server/api/shards/workload_json.h"
+#include "server/health/gather.h"
 #include "supervisor/census/census.h"
 #include "supervisor/census/shard_notes.h"
 #include "supervisor/fitness/standing.h"
@@ -261,7 +262,17 @@ void PreviewTruncation(const CallPtr& call) {
 
 }  // namespace
 
-void ShowDataNodes(const CallPtr& call) { ReplyFromCensus(call, DataNodesJson); }
+void ShowDataNodes(const CallPtr& call) {
+  ReplyFromCensus(call, [&context = call->context()](const supervisor::CensusReport& report) {
+    const ClusterFacts facts = GatherCluster(context.observed.health);
+    boost::json::object out = DataNodesJson(report);
+    out["disks"] = DisksJson(facts);
+    // After a start, the metadata and then the first report take a moment.
+    out["complete"] = context.data.census.last_current_at() != Instant::min() &&
+                      report.nodes.size() == facts.cluster->public_state().data_nodes->nodes.size();
+    return out;
+  });
+}
 
 void ShowShardHealth(const CallPtr& call) {
   const ApiContext& context = call->context();
@@ -329,7 +340,9 @@ void ShowUsage(const CallPtr& call) {
     supervisor::Census& census = call->context().data.census;
     const auto report = asks_nodes ? census.Refresh() : census.report();
     if (!report) return call->Fail(report.error());
-    call->Json(boost::json::serialize(UsageJson(**report, census.watches_activity(), limit)));
+    boost::json::object out = UsageJson(**report, census.watches_activity(), limit);
+    out["disks"] = DisksJson(GatherCluster(call->context().observed.health));
+    call->Json(boost::json::serialize(out));
   });
 }
 

@@ -50,6 +50,8 @@ void AwaitReadVerdict(const CallPtr& call) {
                                      ParseUnsigned(call->Parameter("known"))};
   if (!parameters.Accept()) return;
   request.has_long_pool = call->request().headers.Get(wire::kLongPoolHeader).has_value();
+  request.damaged_writes = wire::ParseHeaderNumbers(
+      call->request().headers.Get(wire::kDamagedWritesHeader).value_or(""));
   request.done = [call](const Result<supervisor::ReadVerdict>& verdict) {
     if (!verdict) return call->Fail(verdict.error());
     ReplyWithReadVerdict(call, std::to_string(verdict->id), *verdict);

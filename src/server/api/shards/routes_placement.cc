@@ -23,6 +23,7 @@
 #include "server/api/shards/job_parameters.h"
 #include "store/execute_and_wait.h"
 #include "supervisor/census/census.h"
+#include "supervisor/census/space.h"
 #include "supervisor/placement/capacity.h"
 #include "supervisor/placement/plan_notes.h"
 
@@ -108,8 +109,10 @@ boost::json::object PlacementJson(const model::Cluster& cluster, const std::stri
           {"databases", std::move(databases)}};
 }
 
-/// Lists the nodes that accept new shards, each with the size up to which a plan may fill it.
-boost::json::array PossibleHomesJson(const model::Cluster& cluster, std::uint64_t percent) {
+/// Lists the nodes that accept new shards, each with the size up to which a restore may fill it.
+boost::json::array PossibleHomesJson(const model::Cluster& cluster,
+                                     const supervisor::CensusReport& census,
+                                     std::uint64_t percent) {
   const model::Placement& marks = model::PlacementOf(cluster);
   boost::json::array out;
   for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
@@ -117,9 +120,14 @@ boost::json::array PossibleHomesJson(const model::Cluster& cluster, std::uint64_
       continue;
     boost::json::object home{
         {"id", node.id.value()}, {"tcpAddr", node.tcp_address}, {"zone", marks.ZoneOf(node.id)}};
+    std::vector<std::uint64_t> limits;
     if (const auto capacity = supervisor::placement::CapacityOf(cluster, node.id)) {
-      home["bytes-max"] = *capacity / 100 * percent;
+      limits.push_back(*capacity / 100 * percent);
     }
+    if (const auto disk = supervisor::ShardDiskOf(census, node.id)) {
+      limits.push_back(census.Find(node.id)->bytes() + disk->space.free / disk->nodes);
+    }
+    if (!limits.empty()) home["bytes-max"] = std::ranges::min(limits);
     out.push_back(std::move(home));
   }
   return out;
@@ -214,9 +222,10 @@ void ShowPlacement(const CallPtr& call) {
   OnBulkWorker(call, [call, database = std::move(database)] {
     const auto cluster = call->context().store.view()->cluster;
     boost::json::object out = PlacementJson(*cluster, database);
-    if (call->context().data.census.report()->HasAllGateways()) out["all-gateways"] = true;
+    const auto census = call->context().data.census.report();
+    if (census->HasAllGateways()) out["all-gateways"] = true;
     out["possible-homes"] =
-        PossibleHomesJson(*cluster, call->context().observed.health.capacity_percent);
+        PossibleHomesJson(*cluster, *census, call->context().observed.health.capacity_percent);
     call->Json(boost::json::serialize(out));
   });
 }

@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 
 #include "base/go/go_time.h"
+#include "server/health/disks.h"
 
 namespace almanac::server {
 namespace {
@@ -42,6 +43,21 @@ void AddNodeObservations(const ClusterFacts& facts, const supervisor::DataNodeRe
   boost::json::object workload = WorkloadJson(node.activity->workload);
   workload["age_seconds"] = age(node.activity->asked_at);
   (*out)["workload"] = std::move(workload);
+}
+
+boost::json::array DisksJson(const ClusterFacts& facts) {
+  boost::json::array out;
+  for (const MemberDisk& disk : DisksOfMembers(facts)) {
+    boost::json::object one{
+        {"address", disk.address},
+        {"directories", boost::json::array(disk.directories.begin(), disk.directories.end())}};
+    if (disk.space) {
+      one["size"] = disk.space->size;
+      one["free"] = disk.space->free;
+    }
+    out.push_back(std::move(one));
+  }
+  return out;
 }
 
 boost::json::array WorkloadHistoryJson(const supervisor::NodeActivity& activity, WallTime now) {

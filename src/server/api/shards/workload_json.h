@@ -25,4 +25,7 @@ void AddNodeObservations(const ClusterFacts& facts, const supervisor::DataNodeRe
 [[nodiscard]] boost::json::object UsageJson(const supervisor::CensusReport& census,
                                             bool has_statistics, std::size_t limit);
 
+/// The file systems of all members.
+[[nodiscard]] boost::json::array DisksJson(const ClusterFacts& facts);
+
 }  // namespace almanac::server

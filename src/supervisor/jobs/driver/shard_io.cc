@@ -53,9 +53,7 @@ std::string WhyUndoingFails(const TaskInCluster& at, const ShardOperation& opera
 }
 
 copies::ShardIdentity IdentityOfTask(const TaskInCluster& at) {
-  const model::ShardView shard = model::FindShard(at.cluster, at.task().shard);
-  CHECK(static_cast<bool>(shard));
-  return IdentityOf(at.task().shard, shard);
+  return IdentityWithOwners(at.cluster, at.task().shard);
 }
 
 }  // namespace
@@ -322,8 +320,11 @@ ShardObservation ShardIo::Upload(const Request& request) {
   if (auto fenced = Fence(at); fenced.code != OperationCode::kOk) return fenced;
   const auto census = env_.census.report();
   probes_.BeginUpload(target.id);
+  // An upload cannot skip misdated values, and its copy could never be compared with them.
+  copies::ShardIdentity strict = IdentityOfTask(at);
+  strict.first_owners.clear();
   const copies::UploadReport report = env_.copies.Upload(
-      {IdentityOfTask(at), request.node.tcp_address, target.tcp_address},
+      {std::move(strict), request.node.tcp_address, target.tcp_address},
       {request.operation.omits_tombstoned,
        UpcomingShards(at.cluster, target.id, census->TimeOn(target.id, env_.clock.WallNow())),
        CheckedDigestOf(at, *census, request.node.id)},
@@ -384,6 +385,7 @@ ShardObservation ShardIo::Merge(const Request& request, Instant landed_by) {
     report = {
         .reason = std::move(why), .has_created = report.has_created, .written = report.written};
   }
+  if (const auto misdated = request.progress.misdated.load()) report.misdated = *misdated;
   ShardObservation seen = Judge(request, report.outcome, report.reason);
   seen.merge = std::move(report);
   return seen;

@@ -29,6 +29,7 @@ void StepReplay::MergeOwners() {
   NodeId starved;  // Lacks values, and has no space for them.
   std::string type_conflict;
   std::string unconfirmed;
+  std::string misdated;
   // By (from, to): how many values of `from` are missing on `to`. The reverse merge counts them.
   std::map<std::pair<NodeId, NodeId>, std::uint64_t> lacks;
   for (const NodeId to : owners) {
@@ -58,6 +59,7 @@ void StepReplay::MergeOwners() {
       is_any_listed = is_any_listed || pass->code != Code::kUnlisted;
       if (pass->code == Code::kTypeConflict) type_conflict = pass->reason;
       if (unconfirmed.empty()) unconfirmed = pass->merge.unconfirmed;
+      if (misdated.empty()) misdated = pass->merge.misdated;
       if (repairs && !writes && pass->merge.missing > 0) starved = to;
       lacking = std::max(lacking, pass->merge.missing);
       differing = std::max(differing, pass->merge.differing);
@@ -75,7 +77,8 @@ void StepReplay::MergeOwners() {
   if (!indexes) return;
   if (!type_conflict.empty()) return GiveUp(TaskResult::kRefused, type_conflict);
   if (!repairs && owners.size() == 1) is_any_listed = indexes->is_any_listed;
-  FinishMerge({missing, differing, is_any_listed, std::move(unconfirmed)}, *indexes);
+  FinishMerge({missing, differing, is_any_listed, std::move(unconfirmed), std::move(misdated)},
+              *indexes);
 }
 
 void StepReplay::FinishMerge(ValueFindings values, const IndexFindings& indexes) {
@@ -91,6 +94,9 @@ void StepReplay::FinishMerge(ValueFindings values, const IndexFindings& indexes)
   if (repairs && values.missing > 0) command.detail = "values were still missing in the last round";
   if (!indexes.detail.empty()) {
     command.detail = indexes.detail + (command.detail.empty() ? "" : "; ") + command.detail;
+  }
+  if (!values.misdated.empty()) {
+    command.detail += (command.detail.empty() ? "" : "; ") + values.misdated;
   }
   if (!values.is_any_listed) {
     command.result = TaskResult::kUnknownCopy;

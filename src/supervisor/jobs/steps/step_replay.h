@@ -148,6 +148,7 @@ class StepReplay {
     std::uint64_t differing = 0;
     bool is_any_listed = false;
     std::string unconfirmed{};  ///< As in copies::MergeReport.
+    std::string misdated{};
   };
   void MergeOwners();
   void FinishMerge(ValueFindings values, const IndexFindings& indexes);
