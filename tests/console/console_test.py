@@ -127,10 +127,12 @@ class Console(unittest.TestCase):
                 page.wait_text('[aria-label="Databases"] tbody tr', "single", "iB")
                 self.assertEqual([row.split()[0] for row in page.texts('[aria-label="Databases"] tbody tr')],
                                  ["db", "single"])
-                self.assertEqual(page.texts(".gauge"), [])
+                self.assertEqual(page.texts(DATA + " .gauge"), [])
+                page.wait_text('[aria-label="Disks"] tbody tr', watched.http, "meta", "% of")
+                page.wait_text('[aria-label="Disks"] tbody tr', first.tcp, "data, wal, handoff", "unknown")
                 cluster.must("node-labels", "set", "-nodeid", first.tcp, "-y", "-labels", '{"capacity":"1GiB"}')
                 page.wait_text(DATA, first.tcp, "0% of 1.0 GiB")
-                self.assertEqual(len(page.texts(".gauge")), 1)
+                self.assertEqual(len(page.texts(DATA + " .gauge")), 1)
                 cluster.must("node-labels", "delete", "-nodeid", first.tcp, "-y", "-labels", '["capacity"]')
                 page.click(".tabs a", "Jobs")
                 page.click("a.button", "Preview")
@@ -281,6 +283,78 @@ class Console(unittest.TestCase):
                 page.click(".tabs a", "Shard map")
                 page.click("a.cell.warn")
                 page.wait_text('[aria-label="Selected shards"] td div.nowrap', second.tcp, "incomplete")
+
+    def test_the_map_shows_every_fault_that_the_tool_lists(self):
+        with with_consoles(1) as cluster:
+            (server,) = cluster.nodes
+            server.environment["INFLUXDB_SHARDS_VERIFY_INTERVAL"] = "1s"
+            first, second, third = cluster.form().join_data(3)
+            homes = {"healthy": [first, second], "incomplete": [first, second], "conflicting": [first, second],
+                     "under-replicated": [first, third], "unavailable": [third], "lost": [second]}
+            for name, nodes in homes.items():
+                cluster.create_database(name, len(nodes))
+                cluster.must("placement", "together", "-db", name, "-on", ",".join(node.tcp for node in nodes))
+                first.write(name, data_node.points(40, START), consistency="all")
+            shards = {name: min(cluster.shards(name)) for name in homes}
+            cluster.let_the_leader_see()
+            first.write_shard("incomplete", shards["incomplete"], data_node.points(500, START + DAY // 2))
+            first.write_shard("conflicting", shards["conflicting"], [data_node.points(1, START)[0].replace("v=", "v=9")])
+            second.kill()
+            second.lose_shards("lost")
+            second.start()
+            pc.wait_for("the loss", lambda: server.get_json("/shard-health?refresh=true")["lost"], 60, 0.5)
+            second.write("lost", data_node.points(1, START))
+            pc.wait_for("the comparisons", lambda: [server.get_json("/cluster-status")["shards"][key] > 0 for key in (
+                "conflicting", "incomplete")] == [True, True] and "catching-up" not in cluster.ctl("status").stdout, 90, 0.5)
+            third.kill()
+            with self.shown(server) as page:
+                page.click(".tabs a", "Databases")
+                for name in sorted(homes.keys() - {"healthy"}):
+                    page.wait(name, lambda: f"1 {name}" in str(page.texts("tbody .badge")), 120)
+                listed = json.loads(cluster.ctl("show-shards", "-m", "-o", "json").stdout)
+                self.assertEqual({each["database"] for each in listed["shards"]}, homes.keys() - {"healthy"})
+                for name in homes:
+                    page.script(f"location.hash = '#shards?database={name}&policy=rp'")
+                    page.wait_text('[aria-label="Shard map"] strong', name)
+                    page.click("a.cell")
+                    page.wait_text('td[data-label="Health"]', name)
+                    self.assertEqual("None needed" in page.texts('td[data-label="Next step"]')[0], name == "healthy")
+                    self.assertEqual(page.texts("a.cell.ok") != [], name == "healthy")
+
+    def test_a_dead_or_restarted_server_shows_neither_ok_nor_an_empty_cluster(self):
+        with with_consoles(1) as cluster:
+            (server,) = cluster.nodes
+            cluster.form().join_data(1)
+            with self.shown(server) as page:
+                page.wait_text(".reason", "reports no problem")
+                server.kill()
+                page.wait_text(".reason", "unknown", "no current one")
+                self.assertEqual(page.texts(".reason .ok, .reason.ok"), [])
+                server.start(wait=False)
+
+                def is_listed():
+                    found = server.get_json("/data-nodes")
+                    self.assertEqual(found["complete"] and not found["nodes"], False)
+                    return found["complete"]
+                pc.wait_for("the server knows its data node", is_listed, 30, 0.002)
+                page.wait_text(".reason", "reports no problem")
+
+    def test_searches_and_the_order_of_events(self):
+        with with_consoles(1) as cluster:
+            server = cluster.form().leader()
+            for name in ("Ärger über Öl", "other", *(f"db{number}" for number in range(1100))):
+                cluster.write_command("CreateDatabase", Name=name)
+            newest = server.get_json(f"/events?limit=2&before={2**53}")
+            self.assertEqual(([event["object"] for event in newest["events"]], newest["more"]), (["db1098", "db1099"], True))
+            with self.shown(server) as page:
+                for tab in ("Databases", "Events"):
+                    page.click(".tabs a", tab)
+                    page.wait_text("tbody tr", "db1099" if tab == "Events" else "db0")
+                    page.script("document.querySelector('.search').focus()")
+                    page.press(" öL  äRGER ")
+                    page.wait("one row", lambda: len(page.texts("tbody tr")) == 1)
+                    page.wait_text("tbody tr", "Ärger über Öl")
+                page.wait_text("main", "HTTP log")
 
     def test_names_stay_text_and_the_keyboard_is_enough(self):
         with with_consoles() as cluster:

@@ -78,7 +78,7 @@ const banners = (health, isStale) => {
   const failure = health.data && health.data.reasons.find((reason) => reason.verdict === 'fail');
   if (failure) return banner('bad', 'This server is failing.', name(sentence(failure.text)), '. What it shows may be out of date.');
   const nodes = use('data-nodes').data;
-  return nodes && nodes.nodes.length === 0 && banner('busy', 'The cluster is empty.', 'It has no data nodes yet.');
+  return nodes && nodes.complete && nodes.nodes.length === 0 && banner('busy', 'The cluster is empty.', 'It has no data nodes yet.');
 };
 
 /** @type {() => HTMLElement} */

@@ -11,7 +11,7 @@ import {
 /** @typedef {import('./dom.js').Child} Child */
 /**
  * @typedef {{name: string, default: boolean, duration: string, 'shard-duration': string, replication: number,
- *            groups: number, bytes: number, subscriptions: number, unavailable: number, 'under-replicated': number}} Policy
+ *            groups: number, bytes: number, subscriptions: number, states: Record<string, number>}} Policy
  */
 /** @typedef {{name: string, bytes: number, 'continuous-queries': number, 'policy-count': number, policies: Policy[]}} Database */
 /** @typedef {{name: string, rule: string, homes: string[], split: boolean, 'needs-rebalance': boolean}} Placement */
@@ -32,9 +32,12 @@ const duration = (text) => {
   return Number(hours[1]) % 24 ? `${hours[1]}h` : `${Number(hours[1]) / 24}d`;
 };
 
+/** The states of a shard that is not healthy, the worst first. */
+export const SHARD_FAULTS = ['lost', 'ownerless', 'unavailable', 'incomplete', 'under-replicated', 'conflicting', 'incomparable', 'doubted'];
+
 /** @type {(policies: Policy[]) => Child} */
-export const faults = (policies) => /** @type {const} */ (['unavailable', 'under-replicated']).map((word) => {
-  const shards = policies.reduce((sum, policy) => sum + policy[word], 0);
+export const faults = (policies) => SHARD_FAULTS.map((word) => {
+  const shards = policies.reduce((sum, policy) => sum + (policy.states[word] || 0), 0);
   return shards > 0 && [' ', badge(toneOf(word), `${count(shards)} ${word}`)];
 });
 
@@ -107,18 +110,24 @@ export const access = () => [
   })),
 ];
 
-/** @type {import('./data.js').Polling} Each poll fetches only the events that are new. The newest come first. */
+/** @type {import('./data.js').Polling} The newest events load first, then the older ones, and from then on only new ones. */
 const FOLLOW = {
-  resume: (data) => ({ after: data ? data.next : 0 }),
-  merge: (data, page) => ({
-    next: page.next,
-    events: page.events.reverse().concat(data ? data.events : []).slice(0, EVENTS_KEPT),
-  }),
+  resume: (data) => {
+    if (!data) return { before: Number.MAX_SAFE_INTEGER };
+    return data.hasOlder ? { before: data.events[data.events.length - 1].id } : { after: data.next };
+  },
+  merge: (data, page) => {
+    const loaded = page.events.reverse();
+    if (!data) return { next: page.next, events: loaded, hasOlder: page.more };
+    if (data.hasOlder) return { next: data.next, events: data.events.concat(loaded), hasOlder: page.more };
+    return { next: page.next, events: loaded.concat(data.events).slice(0, EVENTS_KEPT) };
+  },
 };
 
 /** @type {() => Child} */
 export const events = () => [
   searchBox('Search events'),
+  h('p.muted', {}, 'A data node does not pass on its user. To find the user, search that node\'s HTTP log for the event\'s time.'),
   section('Events', use('events', { limit: 1000 }, FOLLOW), (/** @type {{events: Change[]}} */ data) => searched(data.events, {
     headings: ['Time (UTC)', 'Action', 'Object', 'By', '#Index'],
     none: 'No events yet.',

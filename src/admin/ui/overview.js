@@ -75,6 +75,11 @@ const dataTable = (nodes) => {
     ['This server knows no data nodes. Add one with ', h('code', {}, 'influxd-ctl add-data'), ' and its TCP address.']);
 };
 
+/** @type {(status: import('./status.js').Status) => Child} */
+const diskTable = ({ disks = [] }) => table(['Member', 'Directories', 'Used', '#Free'], disks.map(({ address, directories, size, free = 0 }) => [
+  name(address), directories.join(', '), size ? gauge(size - free, size) : unknown(), size ? bytes(free) : unknown(),
+]), 'The cluster has no members.');
+
 /** @type {(page: {total: number, databases: import('./catalog.js').Database[]}, usage: Usage[]) => Child} */
 const databaseTable = ({ total, databases }, usage) => {
   const largest = databases.filter((database) => database.name !== '_internal');
@@ -111,12 +116,13 @@ export const overview = () => {
   const own = status.error && !health.error && health.data ? health.data.reasons : [];
   return [
     h('div', {}, own.length > 0 && section('This server', health, () => h('ul.reasons', {}, own.map(causeItem)))),
-    section('Status', status, statusReport),
+    section('Status', status, (data) => statusReport(data, status.error !== '')),
     h('div', {}, active.length > 0 && section('Active jobs', jobs, () => jobsTable(active))),
     section('Data nodes', useDataNodes(), dataTable),
     h('div', {}, status.data && workload(status.data)),
     section('Meta servers', use('meta-nodes'),
       ({ nodes }) => metaTable(nodes, status.data ? status.data.servers : [], self ? self.httpAddr : '')),
+    section('Disks', status, diskTable),
     section('Databases', use('databases', { order: 'size' }, { every: 5000 }),
       (page) => databaseTable(page, usage ? usage.databases : [])),
   ];

@@ -26,7 +26,9 @@ export const plural = (number, noun) => `${count(number)} ${noun}${number === 1 
 /** @type {(number: number) => string} */
 export const bytes = (number) => {
   const power = Math.min(Math.floor(Math.log2(Math.max(number, 1)) / 10), 5);
-  return `${(number / 1024 ** power).toFixed(power ? 1 : 0)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'][power]}`;
+  // Rounded down, as in influxd-ctl.
+  const tenths = Math.floor(10 * number / 1024 ** power);
+  return `${power ? (tenths / 10).toFixed(1) : Math.floor(number)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'][power]}`;
 };
 /** @type {(seconds: number) => string} */
 export const span = (seconds) => {
@@ -55,7 +57,8 @@ const TONES = {
   'refilling': 'warn', 'starting': 'warn', 'catching-up': 'warn', 'maintenance': 'warn', 'writes-failing': 'bad', 'detached': 'bad',
   'under-replicated': 'warn', 'paused': 'warn', 'cancelling': 'warn', 'damaged': 'bad', 'wrong-clock': 'bad',
   'critical': 'bad', 'fail': 'bad', 'down': 'bad', 'hung': 'bad', 'refused': 'bad', 'missing': 'bad', 'expired': 'bad',
-  'unavailable': 'bad', 'ownerless': 'bad', 'failed': 'bad',
+  'unavailable': 'bad', 'ownerless': 'bad', 'failed': 'bad', 'lost': 'bad',
+  'conflicting': 'warn', 'incomparable': 'warn', 'doubted': 'warn',
   'busy': 'busy', 'draining': 'busy', 'running': 'busy',
 };
 /** @type {(word: string) => Tone} */
@@ -138,8 +141,11 @@ const ROWS_PER_PAGE = 50;
  * @returns {Child}
  */
 export const searched = (items, { headings, text, row, none, key }) => {
-  const search = (place().query.search || '').toLowerCase();
-  const found = items.filter((item) => text(item).toLowerCase().includes(search));
+  const words = (place().query.search || '').toLowerCase().split(/\s+/);
+  const found = items.filter((item) => {
+    const lower = text(item).toLowerCase();
+    return words.every((word) => lower.includes(word));
+  });
   const rows = found.slice(offsetOf(key), offsetOf(key) + ROWS_PER_PAGE).map(row);
   return [table(headings, rows, whyEmpty(found.length, none)), pager(found.length, ROWS_PER_PAGE, key)];
 };

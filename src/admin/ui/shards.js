@@ -2,12 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The shard map of one retention policy, and the shards behind one of its cells.
-import { faults } from './catalog.js';
+import { SHARD_FAULTS, faults } from './catalog.js';
 import { use } from './data.js';
 import { h } from './dom.js';
 import {
   badge, bytes, command, count, linkTo, linkWith, name, offsetOf, pager, place, plural, searchBox, section, state, table,
-  utc, whyEmpty,
+  toneOf, utc, whyEmpty,
 } from './parts.js';
 import { useDataNodes } from './status.js';
 
@@ -15,11 +15,11 @@ import { useDataNodes } from './status.js';
 /** @typedef {import('./status.js').DataNode} DataNode */
 /** @typedef {import('./catalog.js').Database} Database */
 /** @typedef {{database: string, policy: string}} Policy */
-/** @typedef {Record<string, number>} Cell `shards`, `bytes`, and a count for each of FAULTS and ACTIVITIES. */
+/** @typedef {Record<string, any>} Cell `shards`, `bytes`, a count for each of ACTIVITIES, and those of FAULTS in `states`. */
 /** @typedef {{first: string, last: string, start: string, end: string, groups: number, cells: Record<string, Cell>}} Column */
 /** @typedef {{id: number, tcpAddr: string, copy: string, bytes: number | null}} Owner */
 /**
- * @typedef {{id: number, start: string, end: string, health: string, wanted: number, job: number, owners: Owner[],
+ * @typedef {{id: number, start: string, end: string, state: string, wanted: number, job: number, owners: Owner[],
  *            activities: {id: number, tcpAddr: string, activity: string}[]}} Shard
  */
 
@@ -28,7 +28,7 @@ const CHIPS_MAX = 12;
 const COLUMNS_PER_LABEL = 6;
 const NO_CELL = { cell: '', to: '', node: '', offset: '' };
 /** A cell shows the first of each list that applies to one of its shards. */
-const FAULTS = [{ word: 'unavailable', look: 'bad', mark: '✕' }, { word: 'under-replicated', look: 'warn', mark: '▲' }];
+const FAULTS = SHARD_FAULTS.map((word) => ({ word, look: toneOf(word), mark: toneOf(word) === 'bad' ? '✕' : '▲' }));
 const ACTIVITIES = [
   { word: 'receiving', look: 'receiving', mark: '↓' },
   { word: 'sending', look: 'sending', mark: '↑' },
@@ -63,7 +63,7 @@ const moveFocus = (event) => {
 
 /** @type {(column: Column, position: number, row: {id: number, label: string}, isTabStop: boolean) => HTMLElement} */
 const cellLink = (column, position, row, isTabStop) => {
-  const cell = column.cells[row.id];
+  const cell = { ...column.cells[row.id], ...column.cells[row.id].states };
   const kinds = [FAULTS, ACTIVITIES].map((list) => list.filter(({ word }) => cell[word] > 0));
   const shown = kinds.flatMap((list) => list.slice(0, 1));
   const label = [`${row.label}, from ${utc(column.start)}: ${plural(cell.shards, 'shard')}`, bytes(cell.bytes),
@@ -94,25 +94,32 @@ const grid = (columns, nodes) => {
 };
 
 const legend = () => h('p.legend', {},
-  [{ word: 'healthy', look: 'ok', mark: '' }, ...FAULTS, ...ACTIVITIES]
+  [{ word: 'healthy', look: 'ok', mark: '' }, { word: 'lost or unreadable', look: 'bad', mark: '✕' },
+    { word: 'a replica is missing or differs', look: 'warn', mark: '▲' }, ...ACTIVITIES]
     .map(({ look, mark, word }) => h('span', {}, h(`span.cell.${look}`, { 'aria-hidden': 'true' }, mark), word)),
   h('span.muted', {}, 'Select a cell to see its shards.'));
 
 /** @type {(shard: Shard, node: number, nodes: DataNode[]) => Child} What an operator would do next. */
 const nextStep = (shard, node, nodes) => {
   if (shard.job) return command('jobs', 'show', shard.job);
-  if (shard.health === 'ownerless') return 'Start the node that holds its files; the leader then assigns it.';
+  const overview = h('a', { href: linkTo('overview') }, 'overview');
+  if (shard.state === 'lost') return ['Its earlier points are on no node. The ', overview, ' says what to do.'];
+  if (shard.state === 'ownerless') return 'Start the node that holds its files; the leader then assigns it.';
   if (nodes.some((each) => each.state === 'refused' && shard.owners.some(({ id }) => id === each.id))) {
-    return ['An owner runs, but is refused. The ', h('a', { href: linkTo('overview') }, 'overview'), ' gives the cause.'];
+    return ['An owner runs, but is refused. The ', overview, ' gives the cause.'];
   }
-  if (shard.health === 'unavailable') return 'Start an owner, or check its log for this shard.';
+  if (shard.state === 'unavailable') return 'Start an owner, or check its log for this shard.';
   const [destination] = nodes.filter((each) => each.state !== 'down' && !each['unfit-for-shards'] && !shard.owners.some(({ id }) => id === each.id))
     .sort((a, b) => a.bytes - b.bytes || a.shards - b.shards);
-  if (shard.health === 'under-replicated') {
+  if (shard.state === 'incomplete') return command('heal');
+  if (shard.state === 'doubted') return ['A copy may lack points.', command('entropy', 'repair', shard.id)];
+  if (shard.state === 'conflicting') return ['Its replicas hold different values. The ', overview, ' says what to do.'];
+  if (shard.state === 'incomparable') return ['Its replicas cannot be compared. The ', overview, ' gives the cause.'];
+  if (shard.state === 'under-replicated') {
     const isDown = shard.owners.some(({ copy }) => copy === 'down');
     const canHeal = destination || shard.owners.some(({ copy }) => copy === 'missing' || copy === 'incomplete');
     if (canHeal) return [isDown && 'Start the owner. If it is lost:', command('heal')];
-    return [isDown && 'Start the owner. ', 'No other node can take a replica now; see the ', h('a', { href: linkTo('overview') }, 'overview'), '.'];
+    return [isDown && 'Start the owner. ', 'No other node can take a replica now; see the ', overview, '.'];
   }
   const source = shard.owners.find((owner) => owner.id === node);
   return [h('div.muted', {}, 'None needed.', source && destination && ' To move it, for example:'),
@@ -142,7 +149,7 @@ const cellShards = (policy, nodes) => {
     table(['Shard', 'Time (UTC)', 'Health', 'Copies', 'Next step'], shards.map((shard) => [
       shard.id,
       [h('div.nowrap', {}, utc(shard.start)), h('div.muted.nowrap', {}, `to ${utc(shard.end)}`)],
-      [h('div', {}, state(shard.health)), shard.job > 0 &&
+      [h('div', {}, state(shard.state)), shard.job > 0 &&
         h('a', { href: linkTo('jobs', { id: shard.job }) }, badge('busy', `job ${shard.job}`))],
       copies(shard),
       nextStep(shard, Number(node), nodes),
@@ -169,12 +176,11 @@ const policyMap = (policy) => {
   ];
 };
 
+/** @type {(policy: import('./catalog.js').Policy) => number} The position of its worst state in SHARD_FAULTS. */
+const urgency = ({ states }) => [...SHARD_FAULTS, ''].findIndex((word) => word === '' || states[word] > 0);
+
 /** @type {(database: Database) => number} Databases with faulty shards come first, and `_internal` last. */
-const rank = ({ name: database, policies }) => {
-  if (policies.some((policy) => policy.unavailable)) return 0;
-  if (policies.some((policy) => policy['under-replicated'])) return 1;
-  return database === '_internal' ? 3 : 2;
-};
+const rank = ({ name: database, policies }) => Math.min(...policies.map(urgency)) + (database === '_internal' ? 1 : 0);
 
 /** @type {(search: string) => import('./data.js').Source<Database[]>} By rank, and then the largest first. */
 const useDatabases = (search) => {
@@ -195,8 +201,7 @@ export const shards = () => {
   let chosen = query.database ? { database: query.database, policy: query.policy || '' } : undefined;
   if (!chosen && databases.length > 0) {
     const { name: database, policies } = databases[0];
-    const policy = policies.find((each) => each.unavailable) || policies.find((each) => each['under-replicated']) ||
-      policies.find((each) => each.default) || policies[0];
+    const [policy] = [...policies].sort((a, b) => urgency(a) - urgency(b) || Number(b.default) - Number(a.default));
     chosen = { database, policy: policy.name };
     // Otherwise the map would jump to another policy when the order changes.
     if (!query.search) history.replaceState(null, '', linkWith(chosen));

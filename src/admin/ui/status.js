@@ -9,6 +9,7 @@ import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {import('./advice.js').Cause} Cause */
+/** @typedef {{address: string, directories: string[], size?: number, free?: number}} Disk */
 /** @typedef {{http_address: string, role: string, state: string, version?: string, certificate_expires?: string, 'tie-breaker'?: boolean}} Server */
 /**
  * @typedef {{id: number, state: string, problem?: string, version?: string, shards: number, bytes: number,
@@ -27,7 +28,7 @@ import { badge, bytes, count, plural, span, state, toneOf } from './parts.js';
 /**
  * @typedef {{verdict: string, reasons: Cause[], causes: Cause[], reported_by: string, servers: Server[], data_nodes: NodeStatus[],
  *            shards: Shards, verification: string, survives: {servers: number, data_nodes: number},
- *            notes?: import('./advice.js').Note[],
+ *            notes?: import('./advice.js').Note[], disks?: Disk[],
  *            statistics?: string, unchecked?: string[], verification_backlog?: Backlog, last_backup?: {age_seconds: number}}} Status
  */
 /** @typedef {NodeStatus & {tcpAddr: string, httpAddr: string, zone: string, 'last-contact': string | null}} DataNode */
@@ -46,7 +47,8 @@ export const useDataNodes = () => {
   const merged = (node) => (status.error ? { ...stated.get(node.id), ...node } : { ...node, problem: '', ...stated.get(node.id) });
   /** @type {(node: DataNode) => DataNode} A running node that is unfit for clients shows that condition as its state. */
   const judged = (node) => (node.state === 'up' && node.unfit_for_clients && !status.error ? { ...node, state: node.unfit_for_clients } : node);
-  return { ...own, data: own.data && own.data.nodes.map(merged).map(judged) };
+  const isKnown = own.data && (own.data.complete || own.data.nodes.length > 0);
+  return { ...own, data: isKnown ? own.data.nodes.map(merged).map(judged) : undefined };
 };
 
 /** @type {(label: string, value: Child, ...details: Child[]) => HTMLElement} */
@@ -94,12 +96,16 @@ const figures = (status) => {
     figure('Last backup', backup ? `${span(backup.age_seconds)} ago` : 'none'));
 };
 
-/** @type {(status: Status) => Child} */
-export const statusReport = (status) => [
+/** @type {(status: Status, isStale: boolean) => HTMLElement} */
+const noProblem = (status, isStale) => (isStale ?
+  h('li.reason.idle', {}, h('p', {}, state('unknown'), ' The last status had no problem, but there is no current one.')) :
+  h(`li.reason.${toneOf(status.verdict)}`, {}, h('p', {}, state(status.verdict), ' The cluster reports no problem',
+    (status.notes || []).some(({ code }) => code === 'maintenance') && ' apart from the planned maintenance', '.')));
+
+/** @type {(status: Status, isStale: boolean) => Child} */
+export const statusReport = (status, isStale) => [
   figures(status),
-  h('ul.reasons', {}, status.reasons.length > 0 ? status.causes.map(causeItem) :
-    h(`li.reason.${toneOf(status.verdict)}`, {}, h('p', {}, state(status.verdict), ' The cluster reports no problem',
-      (status.notes || []).some(({ code }) => code === 'maintenance') && ' apart from the planned maintenance', '.'))),
+  h('ul.reasons', {}, status.reasons.length > 0 ? status.causes.map(causeItem) : noProblem(status, isStale)),
   noteList(status.notes || [], status.verdict !== 'ok'),
   status.unchecked && status.unchecked.length > 0 &&
     h('p.muted', {}, `Not checked: ${status.unchecked.join(', ')}. See [shards] node-statistics.`),
