@@ -288,6 +288,25 @@ groups:
             shorten a retention policy, enlarge the disk, or add a node.
           command: influxd-ctl usage
 
+      # The most free space of an hour leaves out compactions. It must have fallen fast enough in both halves of the last
+      # six hours, which leaves out a single step, and be below the lows of the week before, which expiries have ended.
+      - alert: AlmanacDiskFilling
+        expr: >-
+          min by (job, address, directories) (
+            9 * max_over_time(almanac_disk_free_bytes[1h] offset 3h) > 10 * max_over_time(almanac_disk_free_bytes[1h])
+            and 9 * (max_over_time(almanac_disk_free_bytes[1h] offset 6h) - max_over_time(almanac_disk_free_bytes[1h] offset 3h))
+              > max_over_time(almanac_disk_free_bytes[1h])
+            unless max_over_time(almanac_disk_free_bytes[1h])
+              >= min_over_time(max_over_time(almanac_disk_free_bytes[30m])[8d:15m] offset 3h))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.directories }} disk of {{ $labels.address }} will be full within a day"
+          description: >-
+            This follows from its last six hours. Find what grows, and then shorten a retention policy, remove other files,
+            enlarge the disk, or add a node.
+          command: influxd-ctl usage
+
       - alert: AlmanacSeriesDoubled
         expr: >-
           (max by (job, database) (last_over_time(almanac_database_series[90s])) > 10000)

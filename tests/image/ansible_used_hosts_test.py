@@ -108,10 +108,7 @@ class UsedHosts(kit.SiteTest):
         # The playbook's own write has already placed a shard, on any two hosts.
         self.admin.shell("influxd-ctl placement -db telegraf -on db2:8088,db3:8088 together\n"
                          "influxd-ctl rebalance -db telegraf -y -wait 170s")
-        commands = re.findall(r"(?m)^influxd-ctl node-labels set .*", self.output())
-        self.assertEqual(len(commands), 3)
-        self.admin.shell("\n".join(commands))
-        self.assertEqual(self.ask("show -v")["data"][0]["labels"], {"capacity": "1.80GiB"})
+        self.assertEqual([disk for disk in self.ask("show -v")["disks"] if "size" not in disk], [])
 
     def drop_users(self):
         for name in ("reader", "almanac"):

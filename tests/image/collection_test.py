@@ -290,15 +290,6 @@ class Disks(Case):
             self.assertEqual(self.problems("data/db/rp/1", *paths, settings=settings, listed=["d:8088"]), "")
             self.assertIn("does not list it", self.problems("data/db/rp/1", *paths, settings=settings))
 
-    def test_unequal_disks_need_labels(self):
-        def commands(size, labels):
-            surveys = {"a": {"disk": {"bytes": 100 << 30}}, "b": {"disk": {"bytes": size << 30}}}
-            nodes = [{"id": 4, "tcpAddr": "a:8088", "labels": {"capacity": "1T"}},
-                     {"id": 5, "tcpAddr": "b:8088", "labels": labels}, {"id": 6, "tcpAddr": "c:8088", "labels": {}}]
-            return re.findall("-nodeid.*'", "".join(checks.capacity_warnings(surveys, nodes)))
-        self.assertEqual([commands(97, {}), commands(50, {"capacity": "1G"}), commands(50, {})],
-                         [[], [], ["""-nodeid 5 -labels '{"capacity":"45.00GiB"}'"""]])
-
     def test_retire_never_deletes_in_the_directory_of_the_cluster(self):
         files = [self.folder / name for name in ("cluster/authority.pem", "linked.key", "a", "a.before-ansible")]
         for file in files:

@@ -56,7 +56,7 @@ class FirstWeek(kit.SiteTest):
         queries = {panel["title"]: panel["targets"][0]["expr"].replace("$job", "almanac")
                    for panel in panels if panel["gridPos"]["y"] == 1}
         self.admin.shell("""influxd-ctl node-labels set -nodeid db1:8088 -labels '{"capacity":"1GiB"}'""")
-        for title, low, high in (("Status", 0, 0), ("Age of the backup", 1, 1800), ("Capacity used", 1e-9, 10),
+        for title, low, high in (("Status", 0, 0), ("Age of the backup", 1, 1800), ("Fullest disk", 1e-9, 100),
                                  ("Nodes with a gateway", 100, 100)):
             pc.wait_for(title, lambda: [low <= value <= high for value in self.ask_prometheus(queries[title])]
                         == [True], 120, 2)

@@ -161,7 +161,7 @@ class Live(unittest.TestCase):
                 self.cluster.must(*words)
 
     def check_health_and_renewal(self):
-        self.expect_panels({"Age of the backup": [-1], "Capacity used": [0], "Nodes with a gateway": [0]})
+        self.expect_panels({"Age of the backup": [-1], "Nodes with a gateway": [0]})
         self.expect_panels({"Leader": [1], "Meta servers": [2, 2, 3], "Data nodes": [1, 1, 1], "Data nodes down": [0],
                             "Shards unavailable": [0], "Under-replicated": [0], "Jobs running": [1],
                             "Certificate days left": [2], "Status": [1]})

@@ -311,11 +311,11 @@ class Rules(unittest.TestCase):
         done = subprocess.run(["promtool", *words], capture_output=True, text=True, timeout=800)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
-    def run_groups(self, groups):
+    def run_groups(self, groups, step=STEP):
         with tempfile.TemporaryDirectory() as directory:
             path = os.path.join(directory, "tests.yml")
             with open(path, "w", encoding="utf-8") as file:
-                yaml.safe_dump({"rule_files": [shipped.RULES], "evaluation_interval": STEP, "tests": groups}, file)
+                yaml.safe_dump({"rule_files": [shipped.RULES], "evaluation_interval": step, "tests": groups}, file)
             self.promtool("test", "rules", path)
 
     def test_the_file_is_valid(self):
@@ -328,6 +328,22 @@ class Rules(unittest.TestCase):
 
     def test_normal_operation_raises_none(self):
         self.run_groups([group(name, changes, {}) for name, changes in SILENT.items()])
+
+    def test_a_disk_that_fills_steadily_is_announced_a_day_ahead(self):
+        def disk(free_at, hours, firing_hours):
+            values = " ".join(str(max(free_at(step / 4), 0)) for step in range(4 * hours + 1))
+            alerts = 'count(count_over_time(ALERTS{alertname="AlmanacDiskFilling",alertstate="firing"}[30d]))'
+            return {"interval": "15m", "input_series": [{
+                "series": 'almanac_disk_free_bytes{job="almanac",address="d:8088",directories="data"}',
+                "values": values}], "promql_expr_test": [
+                    {"expr": alerts, "eval_time": f"{hour}h", "exp_samples": [{"labels": "{}", "value": 1}] * fires}
+                    for hour, fires in firing_hours.items()]}
+        self.run_groups([
+            disk(lambda hour: 1000 - 10 * hour, 100, {66: False, 76: True}),
+            # A compaction of 45 minutes, a copy that arrives, and expiries once a day.
+            disk(lambda hour: 100 if 10 <= hour < 10.75 else 1000, 24, {24: False}),
+            disk(lambda hour: 100 if hour >= 10 else 1000, 24, {24: False}),
+            disk(lambda hour: 50 if hour < 4 else 300 - 10 * (hour % 24), 72, {72: False})], "15m")
 
     def test_a_job_with_another_name_is_covered(self):
         self.run_groups([{"interval": STEP, "input_series": series(down(*SERVERS), "meta"), "promql_expr_test": [{
@@ -342,7 +358,7 @@ class Rules(unittest.TestCase):
 
     def test_every_rule_has_a_case_and_is_in_the_manual(self):
         names = {rule["alert"] for rule in shipped.alerts()}
-        self.assertEqual({alert.name for case in FIRING.values() for alert in case.alerts}, names)
+        self.assertEqual({alert.name for case in FIRING.values() for alert in case.alerts} | {"AlmanacDiskFilling"}, names)
         self.assertEqual([name for name in names if f"`{name}`" not in shipped.alert_reference()], [])
 
 

@@ -66,8 +66,6 @@ class ActionModule(Step):
             raise Failure(*(status.stdout + status.stderr).splitlines())
         if status.returncode == 1:
             self.warn(status.stdout)
-        for warning in checks.capacity_warnings(self.registered("surveyed"), cluster.ask("show", "-v")["data"]):
-            self.warn(warning)
         floated = {host: site.variables[host]["floated"] for host in site.groups["balancer"]}
         if site.floating_address:
             fail_on(checks.holder_problems(site.floating_address, floated))

@@ -9,10 +9,6 @@ from .site import Site, address, host_of
 
 #: Data nodes stamp points with their own clocks, so queries up to now() lack those of a node that is ahead.
 CLOCK_OFFSET_SECONDS_MAX = 5
-#: Disks of one nominal size differ by a few percent.
-_EQUAL_DISKS_RATIO_MIN = 0.9
-#: The suggested capacity leaves the rest of a disk to indexes, series files and handoff queues.
-_SHARDS_SHARE = 0.9
 #: The oldest release whose servers may run beside those of this one.
 _OLDEST_RELEASE = (0, 11, 0)
 PURGE_WARNING = "`apt purge influxdb` erases all data in /var/lib/influxdb"
@@ -134,18 +130,6 @@ def stranger_problems(site: Site, surveys: dict[str, Json], listed: list[str]) -
             yield (f"{host}: it has shards in {' and '.join(folders)}, but this cluster does not list it, so other "
                    "databases can have the same shard ids; give the host the name that it had as a member, or see "
                    "move_from_single_node.md#reuse-the-old-host in the manual")
-
-
-def capacity_warnings(surveys: dict[str, Json], nodes: list[Json]) -> Iterator[str]:
-    """`nodes` are the data nodes of `influxd-ctl show -v`."""
-    disks = [(node, surveys[host]["disk"]["bytes"]) for node in nodes if (host := host_of(node["tcpAddr"])) in surveys]
-    sizes = [size for _, size in disks]
-    commands = [f"influxd-ctl node-labels set -nodeid {node['id']} -labels "
-                f"""'{{"capacity":"{_SHARDS_SHARE * size / 2**30:.2f}GiB"}}'  # {node['tcpAddr']}"""
-                for node, size in disks if "capacity" not in node["labels"]]
-    if commands and min(sizes) < _EQUAL_DISKS_RATIO_MIN * max(sizes):
-        yield "\n".join([f"the data disks have from {min(sizes) / 2**30:.1f} to {max(sizes) / 2**30:.1f} GiB, and heal "
-                         "or rebalance can fill a node without the label capacity; set the labels:", *commands])
 
 
 def retirement_warnings(service: str, others: list[str]) -> Iterator[str]:
