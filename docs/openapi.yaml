@@ -248,6 +248,7 @@ paths:
         - {name: database, in: query, schema: {type: string}, example: db}
         - {name: action, in: query, description: "One action, or the part before its period.", schema: {type: string}, example: database}
         - {name: after, in: query, description: Only events with a higher id., schema: {type: integer}, example: 0}
+        - {name: before, in: query, description: "The newest events with a lower id, at once. `more` then tells of earlier ones.", schema: {type: integer}}
         - {name: limit, in: query, description: "From 1 to 1000; the default is 100.", schema: {type: integer}, example: 10}
         - {name: wait, in: query, description: How long to wait for a match; at most 60s., schema: {type: string}, example: 1s}
       responses:
@@ -1447,7 +1448,7 @@ paths:
                         id: {type: integer}
                         tcpAddr: {type: string}
                         zone: {type: string}
-                        bytes-max: {type: integer, description: How far plans fill a node with a declared capacity.}
+                        bytes-max: {type: integer, description: "How far a restore fills a node, if its disk or its capacity is known."}
                       additionalProperties: false
                   dry-run: {type: boolean, description: Of a POST.}
                   stored: {type: boolean, description: "Of a POST. False if `if-new` prevented the change, or no minimum has changed."}
@@ -1854,6 +1855,7 @@ components:
       type: object
       required: [total, unlisted, databases]
       properties:
+        disks: {$ref: "#/components/schemas/Disks"}
         unlisted: {type: array, items: {type: string}, description: The data nodes whose sizes are old or missing.}
         databases:
           type: array
@@ -1866,6 +1868,16 @@ components:
               points-per-second: {type: number, description: Counts each point once. Absent without statistics.}
               series: {type: integer, description: On the data node that has the most. Absent without statistics.}
               policies: {type: array, items: {required: [name, bytes, all-bytes]}}
+    Disks:
+      type: array
+      description: The file systems of the data nodes, and then those of the servers. `size` and `free` are absent if they are unknown.
+      items:
+        required: [address, directories]
+        properties:
+          address: {type: string}
+          directories: {type: array, items: {enum: [data, wal, handoff, meta]}}
+          size: {type: integer}
+          free: {type: integer}
     ShardMap:
       type: object
       required: [replication, groups, columns]
@@ -1894,6 +1906,9 @@ components:
             required: [id, start, end, health, wanted, job, activities, owners]
             properties:
               health: {enum: [healthy, under-replicated, unavailable, ownerless]}
+              state:
+                description: The worst that `status` says about it. Cells and policies count these in `states`.
+                enum: [healthy, doubted, incomparable, conflicting, under-replicated, incomplete, unavailable, ownerless, lost]
               job: {type: integer, description: 0 if no job works on the shard.}
               activities:
                 type: array
@@ -2088,6 +2103,8 @@ components:
       type: object
       required: [nodes]
       properties:
+        complete: {type: boolean, description: False while a server that has just started may not list all nodes.}
+        disks: {$ref: "#/components/schemas/Disks"}
         nodes:
           type: array
           items:
@@ -2442,6 +2459,7 @@ components:
       type: object
       required: [verdict, reasons, reported_by, servers, data_nodes, shards, verification, jobs, survives, open_restores]
       properties:
+        disks: {$ref: "#/components/schemas/Disks"}
         verdict: {enum: [ok, warning, critical]}
         reasons:
           type: array
