@@ -76,13 +76,13 @@
         step: compare
       register: compared
 
-    # Before any node starts, because one that fails to start may need it.
-    - name: Install influx_inspect, if it is next to influxd
+    # Before any node starts, because one that fails to start may need influx_inspect.
+    - name: Install influx and influx_inspect, if they are next to influxd
       ansible.builtin.copy:
-        src: "{{ compared.inspector }}"
-        dest: /usr/local/bin/influx_inspect
+        src: "{{ item }}"
+        dest: /usr/local/bin/{{ item | basename }}
         mode: "0755"
-      when: compared.inspector is defined
+      loop: "{{ compared.tools }}"
 
     - name: Start the meta servers
       almanac.cluster.host:

@@ -49,8 +49,8 @@ class ActionModule(Step):
     def compare(self) -> Json:
         found = self.call("compare", wanted=self._wanted())
         self._fail_on([problem for service in found.values() for problem in service["problems"]])
-        inspector = self.site.program.with_name("influx_inspect")
-        return found | ({"inspector": str(inspector)} if "data" in found and inspector.is_file() else {})
+        tools = [self.site.program.with_name(name) for name in ("influx", "influx_inspect")]
+        return found | {"tools": [str(tool) for tool in tools if "data" in found and tool.is_file()]}
 
     def start(self, service: str) -> None:
         """Installs or starts a node that does not serve the cluster, and therefore needs no maintenance."""
