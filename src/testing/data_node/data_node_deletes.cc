@@ -130,7 +130,7 @@ void DataNode::DeleteHere(const std::string& text, const std::string& database, 
   const Done one_done = AfterAll(chosen.size() + 1, done);
   for (const ShardId id : chosen) {
     if (!statement->points) {
-      store_.Remove(id, one_done);
+      store_.Remove(id, one_done, /*with_its_policy=*/true);
       continue;
     }
     store_.WithShard(id, [points = *statement->points, one_done](StoredShard* shard) {

@@ -101,7 +101,9 @@ Status DataNodeDisk::SaveHandoff(const HandoffQueues& queues, const DeliveredByt
   return ReplaceFile(files_, meta_, kHandoffFile, entries);
 }
 
-Status DataNodeDisk::AppendHandoff(const HandoffKey& key, const std::vector<std::string>& lines) {
+Status DataNodeDisk::AppendHandoff(const HandoffKey& key, std::vector<std::string> lines,
+                                   std::uint64_t delivered) {
+  lines.push_back(std::string("+").append(std::to_string(delivered)));
   return AppendToFile(files_, JoinPath(meta_, kHandoffFile), HandoffEntries(key, lines));
 }
 

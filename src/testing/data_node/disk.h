@@ -47,7 +47,8 @@ class DataNodeDisk {
 
   [[nodiscard]] Result<HandoffQueues> LoadHandoff(DeliveredBytes* delivered);
   [[nodiscard]] Status SaveHandoff(const HandoffQueues& queues, const DeliveredBytes& delivered);
-  [[nodiscard]] Status AppendHandoff(const HandoffKey& key, const std::vector<std::string>& lines);
+  [[nodiscard]] Status AppendHandoff(const HandoffKey& key, std::vector<std::string> lines,
+                                     std::uint64_t delivered);
 
  private:
   FileSystem& files_;

@@ -155,6 +155,7 @@ void LiveDataNode::OpenUsersPort() {
   options.address = settings_.http_bind.empty() ? settings_.node.http_address : settings_.http_bind;
   options.threads = 1;
   options.name = "data-users";
+  options.body_timeout = std::chrono::hours(1);  // A real node has no limit.
   options.body_bytes_max = [](std::string_view) { return kWriteBytesMax; };
   auto users =
       http::Server::Listen(options, clock_, [this](std::shared_ptr<http::Exchange> exchange) {

@@ -152,7 +152,9 @@ Status ShardWriter::Enqueue(const HandoffKey& key, const std::vector<std::string
     return Fail(ErrorCode::kUnavailable, "no space left on device");
   }
   std::ranges::copy(lines, std::back_inserter(queue));
-  return disk_.AppendHandoff(key, lines);
+  delivered_[key] +=
+      kFooterBytes;  // The length before each write takes as much, and holds no point.
+  return disk_.AppendHandoff(key, lines, delivered_[key]);
 }
 
 void ShardWriter::Dequeue(const HandoffKey& key, const std::vector<std::string>& lines) {
@@ -163,6 +165,7 @@ void ShardWriter::Dequeue(const HandoffKey& key, const std::vector<std::string>&
     delivered_[key] += QueuedBytes(lines);
   } else if (queue.empty()) {
     queues_.erase(key);
+    delivered_.erase(key);
   }
   WarnUnlessSaved(disk_.SaveHandoff(queues_, delivered_));
 }

@@ -159,9 +159,9 @@ Status ShardStore::EndUpload(ShardId id, std::string_view tar) {
   return restored;
 }
 
-void ShardStore::Remove(ShardId id, Done done) {
+void ShardStore::Remove(ShardId id, Done done, bool with_its_policy) {
   if (!shards_.contains(id)) return done(Fail(ErrorCode::kNotFound, "shard not found"));
-  const bool is_disabled = uploads_.contains(id);
+  const bool is_disabled = !with_its_policy && uploads_.contains(id);
   WhenChangeable(id, [this, id, is_disabled, done = std::move(done)] {
     if (!is_disabled) return RemoveNow(id, done);
     shards_.erase(id);  // Its files stay.

@@ -59,7 +59,8 @@ class ShardStore {
   [[nodiscard]] Status EndUpload(ShardId id, std::string_view tar);
   /// Takes time for each series that no other shard of the database has. Shards that begin to use
   /// such a series meanwhile lose it from their index.
-  void Remove(ShardId id, Done done);
+  /// Alone, but not `with_its_policy`, a shard fails to go if an upload has begun.
+  void Remove(ShardId id, Done done, bool with_its_policy = false);
   void Wipe();
 
  private:
