@@ -30,11 +30,11 @@ class DeltaDecoder {
       at += edit.keep;
       if (edit.drop > list.size() - at) return scope_.Fail("an edit removes too many elements");
       for (std::uint64_t i = 0; i < edit.drop; ++i) Drop(list, at);
-      if (edit.change) {
+      if (const auto& change = edit.change) {
         if (at == list.size()) return scope_.Fail("an edit changes a missing element");
-        if (!Change(list, at++, *edit.change)) return false;
+        if (!Change(list, at++, *change)) return false;
       }
-      if (edit.insert && !Insert(list, at++, *edit.insert)) return false;
+      if (const auto& insert = edit.insert; insert && !Insert(list, at++, *insert)) return false;
     }
     return true;
   }

@@ -43,7 +43,8 @@ void ReplaceOwners(model::PublicState& state, const OwnersOf& owners_of) {
                              group.end_time);
           if (group.is_live()) shard.owners = owners_of(key, shard);
         }
-        groups.push_back(group == *saved ? saved : model::Ref<model::ShardGroup>(std::move(group)));
+        if (group == *saved) return groups.push_back(saved);
+        groups.emplace_back(std::move(group));
       });
       policy.shard_groups = model::ShardGroups::FromVector(std::move(groups));
       return std::optional(std::move(policy));

@@ -37,7 +37,8 @@ void AbsenceSightings::Update(const CensusReport& report, bool leads) {
     if (seen.is_new && !was_away) seen.is_unrecorded = true;
     const bool has_leader_passed =
         !seen.is_away && led_since_ &&
-        report.taken_at - *std::max(led_since_, presence.returned_at) >= kAbsenceRecordedWithin;
+        report.taken_at - std::max(*led_since_, presence.returned_at.value_or(Instant::min())) >=
+            kAbsenceRecordedWithin;
     if (has_leader_passed || followed.earlier_absence != record.left_at) {
       seen.is_unrecorded = false;
     }

@@ -41,7 +41,7 @@ boost::json::object DataNodesJson(const supervisor::CensusReport& report) {
     for (const auto& [key, value] : node.labels) labels[key] = value;
     const std::string zone(model::PlacementOf(*report.cluster).ZoneOf(node.node.id));
     boost::json::value last_contact;
-    if (node.last_contact) last_contact = FormatGoTime(*node.last_contact);
+    if (const auto time = node.last_contact) last_contact = FormatGoTime(*time);
     nodes.push_back(boost::json::object{{"id", node.node.id.value()},
                                         {"tcpAddr", node.node.tcp_address},
                                         {"httpAddr", node.node.http_address},
