@@ -1449,6 +1449,7 @@ paths:
                         tcpAddr: {type: string}
                         zone: {type: string}
                         bytes-max: {type: integer, description: "How far a restore fills a node, if its disk or its capacity is known."}
+                        bytes-free: {type: integer, description: "The node has this part of the free space on its disk, if that is known."}
                       additionalProperties: false
                   dry-run: {type: boolean, description: Of a POST.}
                   stored: {type: boolean, description: "Of a POST. False if `if-new` prevented the change, or no minimum has changed."}

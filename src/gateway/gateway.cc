@@ -131,8 +131,9 @@ void Gateway::LogRefusal(const Conversation& conversation) {
     return log::Warn("Ended an upload, because its sender is silent");
   }
   if (refusal == Refusal::kDamagedWrite) {
-    return log::Warn("Withheld a damaged write; if this repeats, set its handoff queue aside",
-                     {{"shard", conversation.written_shard().value()}});
+    return log::Warn(
+        "Withheld a damaged write; if this repeats, set the sender's handoff queues aside",
+        {{"shard", conversation.written_shard().value()}});
   }
   log::Warn("Refused a read", {{"reason", Name(*refusal)}, {"error", conversation.node_error()}});
 }

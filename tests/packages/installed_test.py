@@ -103,7 +103,7 @@ class Installed(unittest.TestCase):
             self.assertEqual([path for path in cited if path.resolve() not in files], [])
         self.assertIn("[Changelog](CHANGELOG.md)", (documents / "almanac-meta/README.md").read_text())
         self.assertIn("](gateway_setup.md", (documents / "almanac-gateway/gateway.md").read_text())
-        self.assertIn("(full manual: *HTTP API*)", (documents / "libalmanac-dev/client.md").read_text())
+        self.assertIn("(full manual: *Recover the meta servers*)", (documents / "libalmanac-dev/client.md").read_text())
 
     def test_units_set_their_variables_and_let_glibc_fall_back_to_older_calls(self):
         for unit in Path(self.usr).rglob("*.service"):

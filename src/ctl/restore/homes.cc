@@ -50,13 +50,12 @@ std::vector<PossibleHome> ReadPossibleHomes(const boost::json::object& reply,
   return homes;
 }
 
-/// The selected databases that are kept together and have points, the largest first.
-std::vector<SizedDatabase> MeasureDatabasesKeptTogether(
-    const backup::SavedBackup& saved, const backup::RestoreSelection& selection,
-    const RestoreTarget& target, const std::function<bool(const std::string&)>& is_together) {
+/// The selected databases that have points, the largest first.
+std::vector<SizedDatabase> MeasureDatabases(const backup::SavedBackup& saved,
+                                            const backup::RestoreSelection& selection,
+                                            const RestoreTarget& target) {
   std::vector<SizedDatabase> sized;
   for (const model::RestoredDatabase& database : selection.databases) {
-    if (!is_together(database.name)) continue;
     SizedDatabase next{database.name};
     const std::span one(&database, 1);
     model::ForEachRestoredShard(one, [&](auto&, auto& policy, const model::RestoredShard& shard) {
@@ -96,6 +95,28 @@ std::vector<NodeId> ReserveHomes(const SizedDatabase& database, std::vector<Poss
     fitting.erase(best);
   }
   return homes;
+}
+
+/// Refuses a restore that the disks cannot hold under any placement, because a full disk would also
+/// fail the writes to other databases. Unknown space refuses nothing.
+CommandResult CheckFreeSpace(const std::vector<SizedDatabase>& databases,
+                             const std::vector<boost::json::object>& nodes) {
+  std::uint64_t one_replica = 0;
+  std::uint64_t needed = 0;
+  for (const SizedDatabase& database : databases) {
+    one_replica += database.bytes;
+    needed += database.bytes * std::min(database.replicas, nodes.size());
+  }
+  std::uint64_t usable = 0;  // No node takes more than one replica.
+  for (const boost::json::object& node : nodes) {
+    usable += node.contains("bytes-free")
+                  ? std::min(one_replica, http::JsonNumber(node, "bytes-free"))
+                  : one_replica;
+  }
+  if (usable >= needed) return {};
+  return OperationError("the replicas need " + FormatBytes(needed) +
+                        ", but the data nodes' disks have room for only " + FormatBytes(usable) +
+                        " of them; free space or add a node, or restore less with -db");
 }
 
 /// Whether the rule `spread` would give some shards of a policy different owners.
@@ -196,12 +217,16 @@ CommandResult RestorePlacementPlanner::Choose(const backup::SavedBackup& saved,
   if (std::ranges::contains(target.open, review->source, &ShownRestore::source)) return {};
   if (CommandResult chosen = ChooseRules(selection, target, review); !chosen) return chosen;
   WarnOfNewSplits(saved, selection, target, review);
-  const std::vector<SizedDatabase> databases = MeasureDatabasesKeptTogether(
-      saved, selection, target,
-      [&](const std::string& name) { return WillBeTogether(target.rules, name); });
+  std::vector<SizedDatabase> databases = MeasureDatabases(saved, selection, target);
   if (databases.empty()) return {};
   const JsonReply reply = JobClient(invocation_).Get("/placement");
   if (!reply) return std::unexpected(reply.error());
+  if (CommandResult fits = CheckFreeSpace(databases, http::JsonObjects(*reply, "possible-homes"));
+      !fits) {
+    return fits;
+  }
+  std::erase_if(databases,
+                [&](const auto& each) { return !WillBeTogether(target.rules, each.name); });
   std::vector<PossibleHome> nodes = ReadPossibleHomes(*reply, target.nodes);
   // If every node has room for the whole restore, the cluster chooses as for any new database.
   const auto has_room = [&](const PossibleHome& node) { return node.free_bytes >= review->bytes; };

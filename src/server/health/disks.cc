@@ -23,6 +23,13 @@ struct DiskContents {
   std::set<std::string> nodes;
 };
 
+std::uint64_t LogBytesOf(const supervisor::DataNodeReport& node) {
+  std::uint64_t bytes = 0;
+  if (!node.activity) return bytes;
+  for (const auto& [id, shard] : node.activity->statistics.shards) bytes += shard.log_bytes;
+  return bytes;
+}
+
 DiskContents ContentsOfDisk(const supervisor::CensusReport& census, const DiskSpace& space) {
   DiskContents contents;
   for (const supervisor::DataNodeReport& node : census.nodes) {
@@ -33,8 +40,11 @@ DiskContents ContentsOfDisk(const supervisor::CensusReport& census, const DiskSp
     if (std::ranges::any_of(node.disks, is_here)) contents.nodes.insert(node.node.tcp_address);
     if (is_here(handoff) && node.activity)
       contents.handoff += node.activity->workload.handoff_bytes;
+    // The size of a shard includes its write-ahead log, which can be on another disk.
+    const std::uint64_t logs = std::min(LogBytesOf(node), node.bytes());
+    if (is_here(wal)) contents.shards += std::min(logs, space.size);
     if (!is_here(data) || !node.listing) continue;
-    contents.shards += std::min(node.bytes(), space.size);
+    contents.shards += std::min(node.bytes() - logs, space.size);
     for (const supervisor::ListedCopy& copy : node.listing->copies) {
       if (copy.is_hot && copy.bytes > contents.largest_hot.bytes) contents.largest_hot = copy;
     }
@@ -43,7 +53,7 @@ DiskContents ContentsOfDisk(const supervisor::CensusReport& census, const DiskSp
 }
 
 std::string FullnessText(const DiskSpace& space) {
-  return " is " + std::to_string(space.used() * 100 / space.size) + " % full, with " +
+  return " is " + std::to_string(space.used() * 100 / space.size) + "% full, with " +
          FormatBytes(space.free) + " free";
 }
 
@@ -52,7 +62,7 @@ void AdviseOnDisk(const DiskContents& contents, std::uint64_t other, HealthReaso
   if (other > std::max(contents.shards, contents.handoff)) {
     reason->advice =
         "find the other files with du on that host, and remove those that are not the node's; "
-        "series files, indexes and write-ahead logs also count as other files; or enlarge the disk";
+        "series files and indexes also count as other files; or enlarge the disk";
   } else if (contents.handoff > contents.shards) {
     reason->advice =
         "bring back the nodes that the handoff waits for, or replace them with heal; or enlarge "
@@ -76,11 +86,12 @@ std::optional<HealthReason> NodeDiskReason(const ClusterFacts& facts, const Memb
   const std::uint64_t other = space.used() - std::min(space.used(), own);
   HealthReason reason{.verdict = is_critical ? Verdict::kFail : Verdict::kDegraded,
                       .code = is_critical ? "disk-too-full" : "disk-filling",
-                      .text = "the " + FormatList(disk.directories, "/") + " disk of " +
-                              AbridgeList(contents.nodes, kNodeReasonsMax) + FullnessText(space),
+                      .text = "the disk of " + AbridgeList(contents.nodes, kNodeReasonsMax) + " (" +
+                              FormatList(disk.directories) + ")" + FullnessText(space),
                       .advice = "",
                       .nodes = {disk.data_node}};
-  if (blocks_compaction) {
+  if (space.free == 0) reason.text += ", so writes to it fail";
+  if (blocks_compaction && space.free > 0) {
     reason.text += ", too little to flush or compact shard " +
                    std::to_string(contents.largest_hot.shard.value()) + " (" +
                    FormatBytes(contents.largest_hot.bytes) + ")";

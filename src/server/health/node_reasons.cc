@@ -297,8 +297,9 @@ void AddStalledHandoff(const supervisor::CensusReport& census,
               .text = DataNodeName(sender) + " has not delivered its queued points of " +
                       FormatCount(shards, "shard") + " to " + target->node.tcp_address +
                       ", whose queries miss them",
-              .advice = "check the receiving node's log and disk, its gateway's log, and the "
-                        "network between the two; "
+              .advice = "check the receiving node's log and disk, and the network between the two; "
+                        "if the receiver's gateway logs a damaged write, set the sender's queues "
+                        "aside (docs/shards.md#recover-from-a-cut-handoff-record); "
                         "if the sender's retry-max-interval is not below its purge-interval, it "
                         "has stopped retrying: restart it. It drops further writes once a shard's "
                         "queue reaches max-size, or its volume is full"});

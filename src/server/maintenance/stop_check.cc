@@ -32,6 +32,15 @@ constexpr supervisor::fitness::Conditions kUnreadQueues = {kQueuesUnknown, kQueu
 constexpr supervisor::fitness::Conditions kTracesOfFailedWrites = {
     kWritesFailing, kWritesBlocked, kWritesMissed, kHandoffDropped, kBehind, kQueued};
 
+/// A log that has failed once stays broken until the restart, also while no write shows that.
+bool NeedsRestartForWrites(const Judge& judge, NodeId node) {
+  const supervisor::DataNodeReport* report = judge.census().Find(node);
+  return judge.OfNode(node).Has(kWritesFailing) ||
+         (report != nullptr && report->activity &&
+          std::ranges::any_of(report->activity->statistics.shards,
+                              [](const auto& shard) { return shard.second.log_errors > 0; }));
+}
+
 void CheckStatistics(const Judge& judge, StopObstacles* out) {
   for (const supervisor::DataNodeReport& node : judge.census().nodes) {
     const auto bar = FindBarringCondition(judge.OfNode(node.node.id).Among(kUnreadQueues),
@@ -53,7 +62,7 @@ void CheckShards(const Judge& judge, const model::Node& node, StopObstacles* out
   std::vector<ShardId> unreplicated;
   std::set<std::string> databases;
   std::set<std::string> claimed;
-  const bool fails_writes = judge.OfNode(node.id).Has(kWritesFailing);
+  const bool fails_writes = NeedsRestartForWrites(judge, node.id);
   const auto check = [&](const model::Database& database, const model::RetentionPolicy& policy,
                          const model::Shard& shard) {
     if (!shard.owners.Contains(node.id)) return;
@@ -129,8 +138,7 @@ void CheckQueuesOf(const Judge& judge, const supervisor::DataNodeReport& node,
     const supervisor::DataNodeReport* target = judge.census().Find(id);
     if (target == nullptr || is_responsive(id) != are_targets_responsive) continue;
     // Such a queue cannot be delivered before a restart, which it outlasts.
-    if (judge.OfNode(id).Has(kWritesFailing) && judge.OfNode(node.node.id).Has(kWritesFailing))
-      continue;
+    if (NeedsRestartForWrites(judge, id) && NeedsRestartForWrites(judge, node.node.id)) continue;
     const model::ShardView found = model::FindShard(judge.cluster(), shard);
     if (!found || !supervisor::IsKept(*found.database, *found.group)) continue;
     targets.insert(target->node.tcp_address +

@@ -56,6 +56,7 @@ class Board {
   }
   [[nodiscard]] const PolicyCounts& counts() const { return counts_; }
   [[nodiscard]] Room& room() { return room_; }
+  [[nodiscard]] const Room& room() const { return room_; }
   /// The index of the node's zone. It is less than the number of nodes.
   [[nodiscard]] std::size_t zone(NodeIndex node) const { return zones_[node]; }
 

@@ -306,6 +306,8 @@ class Planning {
     for (const NodeIndex node : board_.active()) {
       if (board_.Owns(node, shard)) continue;
       const Node& other = layout_.nodes[node];
+      if (other.receives_shards() && other.disk)
+        return board_.room().WhyNot(node, board_.size(shard));
       return !other.receives_shards() ? other.WhyNoDestination()
                                       : "no other data node has room for it within " +
                                             std::to_string(layout_.capacity_percent) +

@@ -103,6 +103,10 @@ void Room::AppendWarnings(std::vector<std::string>* warnings) const {
   for (NodeIndex at = 0; at < nodes_.size(); ++at) {
     if (!nodes_[at].is_short) continue;
     const Node& node = layout_.nodes[at];
+    if (node.receives_shards() && !node.capacity) {
+      warnings->push_back(node.address + " gets fewer shards, because its disk lacks the space");
+      continue;
+    }
     warnings->push_back(!node.receives_shards()
                             ? "one node gets no shards: " + node.WhyNoDestination()
                             : node.address + " gets fewer shards, to stay within " +

@@ -70,7 +70,7 @@ class FreeSpace(unittest.TestCase):
         self.assertEqual({code for code in codes(status(self.cluster)) if code.startswith("disk-")}, set())
         self.leave_free(first, 6 * MIB)
         warning = self.reason("disk-filling")
-        self.assertRegex(warning["text"], f"{first.tcp} is 87 % full.* other files 3\\d")
+        self.assertRegex(warning["text"], f"{first.tcp} .data, wal, handoff. is 87% full.* other files 3\\d")
         self.assertIn("du", warning["do"])
         follower = next(server for server in self.cluster.nodes if server is not self.cluster.leader())
         for words in (["show", "-v"], ["usage"]):
@@ -132,6 +132,22 @@ class FreeSpace(unittest.TestCase):
         plan = json.loads(self.cluster.ctl("heal", "-dry-run", "-o", "json").stdout)
         self.assertIn((shard, full.tcp), [(move["shard"], move["dest"]) for move in plan["moves"]])
 
+    def test_a_restore_that_cannot_fit_changes_nothing(self):
+        self.begin()
+        first, second = self.add(), self.add()
+        self.cluster.create_database(DATABASE, 2)
+        for number in range(4):
+            first.write(DATABASE, megabyte(number), consistency="all")
+        backup = os.path.join(self.cluster.root, "backup")
+        self.cluster.must("backup", backup)
+        self.leave_free(second, 2 * MIB)
+        words = ("restore", "-db", DATABASE, "-newdb", "copy", "-y", backup)
+        refused = self.cluster.ctl(*words)
+        self.assertRegex(refused.stderr, "replicas need .* room for only")
+        self.assertEqual((refused.returncode, "copy" in first.databases()), (1, False))
+        self.leave_free(second, 20 * MIB)
+        self.cluster.must(*words)
+
     def test_both_owners_can_be_restarted_after_their_disks_were_full(self):
         self.begin()
         nodes = [self.add(), self.add()]
@@ -152,9 +168,10 @@ class FreeSpace(unittest.TestCase):
             disk_kit.free(node)
         both_fail()
         for node in nodes:
-            self.cluster.must("maintenance", "start", node.tcp, "-wait", "40s")
+            self.cluster.must("maintenance", "start", node.tcp, "-wait", "40s", "-delay", "0s")
             disk_kit.restart(node)
-            self.cluster.must("maintenance", "end", node.tcp, "-wait", "40s")
+            self.cluster.must("maintenance", "end", node.tcp, "-wait", "40s", "-delay", "0s")
+            wait_status(self.cluster, "no write has failed lately", lambda found: "writes-failing" not in codes(found), 90)
         self.cluster.ctl("heal", *kit.TO_THE_END, timeout=100)
         nodes[0].write(DATABASE, data_node.points(11, START), consistency="all")
         wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok", 90)

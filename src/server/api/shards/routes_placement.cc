@@ -125,6 +125,7 @@ boost::json::array PossibleHomesJson(const model::Cluster& cluster,
       limits.push_back(*capacity / 100 * percent);
     }
     if (const auto disk = supervisor::ShardDiskOf(census, node.id)) {
+      home["bytes-free"] = disk->space.free / disk->nodes;
       limits.push_back(census.Find(node.id)->bytes() + disk->space.free / disk->nodes);
     }
     if (!limits.empty()) home["bytes-max"] = std::ranges::min(limits);
