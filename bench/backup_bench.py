@@ -123,7 +123,7 @@ class Bench:
                          own_cpu(lambda: bare_restore(self.directory))))
             self.node.query("DROP DATABASE copy", timeout=600)
         medians = [statistics.median(column) for column in zip(*runs, strict=True)]
-        for action, tool, bare in (("backup", *medians[:2]), ("restore", *medians[2:])):
+        for action, tool, bare in (("backup", medians[0], medians[1]), ("restore", medians[2], medians[3])):
             goal = f"; goal {RATIO_GOAL}: {verdict(tool <= RATIO_GOAL * bare)}" if has_goal else ""
             print(f"  {action}: {tool:.2f} CPU s, bare {bare:.2f}, {tool / bare:.2f} times{goal}", flush=True)
 

@@ -13,7 +13,8 @@ import data_node  # isort: skip
 import process_cluster as pc  # isort: skip
 
 SETTINGS = data_node.Settings(continuous_query_interval="1h")
-COMMANDS = ("status", "show", "show-shards", "placement", "min-replicas", "usage", "rebalance -dry-run", "heal -dry-run",
+COMMANDS = ("status", "show", "show-shards", "placement", "min-replicas", "usage", "rebalance -dry-run",
+            "heal -dry-run",
             "truncate-shards -dry-run", "placement together -db db0", "min-replicas 1 -db db0")
 
 
@@ -74,7 +75,8 @@ def with_databases(count: int) -> dict[str, float]:
                     done = cluster.ctl(*words.split())
                     assert done.returncode == 0 or words == "status", done
             costs[words] = cost(run) / (100_000 // count // 10)
-    print(f"{count} databases: a start needs {mib:.0f} MiB, and {spread_mib:.0f} MiB if they are spread; goal: at most 1.5 times")
+    print(f"{count} databases: a start needs {mib:.0f} MiB, and {spread_mib:.0f} MiB if they are spread; "
+          "goal: at most 1.5 times")
     return {f"{name}: ms of CPU per 1,000 databases": ms for name, ms in costs.items()}
 
 
@@ -88,10 +90,12 @@ def rebalancing(count: int) -> dict[str, float]:
             node.resume()
         pc.wait_for("the metadata", lambda: f"db{count - 1}" in nodes[0].databases(), 60)
         for number in range(count):
-            nodes[0].write(f"db{number}", [f"m,s={n} v={n}i {scenario.START + n}" for n in range(50)], consistency="all")
+            nodes[0].write(f"db{number}", [f"m,s={n} v={n}i {scenario.START + n}" for n in range(50)],
+                           consistency="all")
         cluster.join_data(1, SETTINGS)
         began, before = time.monotonic(), cpu_ms(cluster.nodes[0])
         shards = wide_kit.run_job(cluster, "rebalance")
         seconds, cpu = time.monotonic() - began, cpu_ms(cluster.nodes[0]) - before
     print(f"{count} databases: {shards} shards moved in {seconds:.1f} s")
-    return {"rebalance: ms per shard": 1000 * seconds / shards, "rebalance: ms of the leader's CPU per shard": cpu / shards}
+    return {"rebalance: ms per shard": 1000 * seconds / shards,
+            "rebalance: ms of the leader's CPU per shard": cpu / shards}

@@ -187,7 +187,8 @@ class Console(unittest.TestCase):
                     cells = page.texts('[aria-label="Workload"] td[data-label="Points/s"]')
                     return cells and cells[0] not in ("–", "0")
                 page.wait("a rate of points", has_rate, 100)
-                self.assertRegex(cluster.ctl("status", "-v").stdout, r"Workload +[\d.]+ points/s \([\d.]+ on all replicas\)")
+                self.assertRegex(cluster.ctl("status", "-v").stdout,
+                                 r"Workload +[\d.]+ points/s \([\d.]+ on all replicas\)")
                 page.wait("its chart", lambda: page.script("return !!document.querySelector('.chart [d^=M]')"))
 
                 for node in lost:
@@ -298,14 +299,16 @@ class Console(unittest.TestCase):
             shards = {name: min(cluster.shards(name)) for name in homes}
             cluster.let_the_leader_see()
             first.write_shard("incomplete", shards["incomplete"], data_node.points(500, START + DAY // 2))
-            first.write_shard("conflicting", shards["conflicting"], [data_node.points(1, START)[0].replace("v=", "v=9")])
+            first.write_shard("conflicting", shards["conflicting"],
+                              [data_node.points(1, START)[0].replace("v=", "v=9")])
             second.kill()
             second.lose_shards("lost")
             second.start()
             pc.wait_for("the loss", lambda: server.get_json("/shard-health?refresh=true")["lost"], 60, 0.5)
             second.write("lost", data_node.points(1, START))
             pc.wait_for("the comparisons", lambda: [server.get_json("/cluster-status")["shards"][key] > 0 for key in (
-                "conflicting", "incomplete")] == [True, True] and "catching-up" not in cluster.ctl("status").stdout, 90, 0.5)
+                "conflicting", "incomplete")] == [True, True] and "catching-up" not in cluster.ctl("status").stdout, 90,
+                        0.5)
             third.kill()
             with self.shown(server) as page:
                 page.click(".tabs a", "Databases")
@@ -345,7 +348,8 @@ class Console(unittest.TestCase):
             for name in ("Ärger über Öl", "other", *(f"db{number}" for number in range(1100))):
                 cluster.write_command("CreateDatabase", Name=name)
             newest = server.get_json(f"/events?limit=2&before={2**53}")
-            self.assertEqual(([event["object"] for event in newest["events"]], newest["more"]), (["db1098", "db1099"], True))
+            self.assertEqual(([event["object"] for event in newest["events"]], newest["more"]),
+                             (["db1098", "db1099"], True))
             with self.shown(server) as page:
                 for tab in ("Databases", "Events"):
                     page.click(".tabs a", tab)

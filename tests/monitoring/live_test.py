@@ -103,7 +103,10 @@ class Live(unittest.TestCase):
                                         for target in self.prometheus.get("targets")["activeTargets"]], ["up"] * 3)
 
     def start_a_job(self, certificate):
-        """Two nodes share a shard of `double` and own one database with a single replica each. A move then waits for its grace."""
+        """Two nodes share a shard of `double` and own one database with a single replica each.
+
+        A move then waits for its grace.
+        """
         settings = data_node.Settings(meta_tls=True, meta_secret=SECRET, tcp_tls=certificate)
         first, _ = self.cluster.join_data(2, settings)
         self.cluster.must("min-replicas", "1")

@@ -358,7 +358,8 @@ class Rules(unittest.TestCase):
 
     def test_every_rule_has_a_case_and_is_in_the_manual(self):
         names = {rule["alert"] for rule in shipped.alerts()}
-        self.assertEqual({alert.name for case in FIRING.values() for alert in case.alerts} | {"AlmanacDiskFilling"}, names)
+        self.assertEqual({alert.name for case in FIRING.values() for alert in case.alerts} | {"AlmanacDiskFilling"},
+                         names)
         self.assertEqual([name for name in names if f"`{name}`" not in shipped.alert_reference()], [])
 
 

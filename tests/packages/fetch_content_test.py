@@ -23,6 +23,7 @@ FetchContent_Declare(almanac GIT_REPOSITORY %s GIT_TAG main)
 FetchContent_MakeAvailable(almanac)
 add_executable(consumer main.cc)
 target_link_libraries(consumer PRIVATE almanac::almanac)
+set_target_properties(consumer PROPERTIES CXX_STANDARD 17)
 add_library(unrelated OBJECT unrelated.cc)
 """
 SERVER_LIBRARIES = ("ZLIB", "tomlplusplus", "prometheus-cpp", "mimalloc", "Protobuf", "GTest", "rapidcheck")

@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Without any rule or optional setting, a single node's statements give databases that survive a disk and answer right."""
+"""With default settings, a single node's statements give databases that survive a disk and answer right."""
 import os
 import shlex
 import subprocess
@@ -31,7 +31,8 @@ class Case(job_kit.JobCase):
         return [self.add() for _ in range(nodes)]
 
     def wait_ok(self, seconds=90):
-        return wait_status(self.cluster, "the status is OK, and no job runs", lambda found: found["verdict"] == "ok" and all(
+        return wait_status(self.cluster, "the status is OK, and no job runs", lambda found: found["verdict"] == "ok"
+                           and all(
             job["finished"] for job in self.cluster.answer("jobs")["jobs"]), seconds)
 
     def placed(self, database=DATABASE):
@@ -188,8 +189,10 @@ class Guards(Case):
     def test_a_copy_that_vanishes_during_its_removal_is_not_disowned(self):
         first, second = self.begin_with_two_copies({**job_kit.SLOW, "verify-interval": "0s"})
         first.write_shard(DATABASE, 1, [line.replace("bulk", "bulk,s=1") for line in job_kit.bulk()])
-        removal = subprocess.Popen([os.path.join(self.cluster.bin_dir, "influxd-ctl"), "-bind", self.cluster.nodes[0].http,
-                                    "remove-data", first.tcp], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        removal = subprocess.Popen([os.path.join(self.cluster.bin_dir, "influxd-ctl"), "-bind",
+                                    self.cluster.nodes[0].http,
+                                    "remove-data", first.tcp], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                   text=True)
         self.addCleanup(removal.kill)
         self.wait_step(pc.wait_for("the job", lambda: self.cluster.answer("jobs")["jobs"])[0]["id"], "merge")
         first.kill()
@@ -219,7 +222,8 @@ class Guards(Case):
         first.flush_shard(1)
         Path(oldest + ".bad").write_bytes(points)
         self.assertIn("give-up-shards 1", self.assert_ends(self.start("drain", first.tcp), "files-kept"))
-        sweep = pc.wait_for("a sweep", lambda: [job for job in self.cluster.answer("jobs")["jobs"] if job["kind"] == "sweep"], 30)
+        sweep = pc.wait_for("a sweep",
+                            lambda: [job for job in self.cluster.answer("jobs")["jobs"] if job["kind"] == "sweep"], 30)
         self.tasks(sweep[0]["id"])
         self.assertTrue(os.path.exists(oldest + ".bad"))
         self.cluster.must("give-up-shards", "1", "-y")

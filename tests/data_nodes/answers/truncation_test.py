@@ -51,7 +51,8 @@ class Truncation(job_kit.JobCase):
         for words in ((), ("-dry-run",), ("-db", DATABASE)):
             self.assertIn(named, self.said(*words, status=1))
         self.assertIn("does not exist", self.said("-db", "absent", status=1))
-        self.assertRegex(self.said("-db", "other", "-dry-run"), "end 1 shard group .* may hold points later than the cut")
+        self.assertRegex(self.said("-db", "other", "-dry-run"),
+                         "end 1 shard group .* may hold points later than the cut")
         self.assertEqual(self.cuts(), {DATABASE: False, "other": False})
         self.assertIn("Truncated shards.", self.said("-db", "other"))
         self.assertEqual(self.cuts(), {DATABASE: False, "other": True})
@@ -62,7 +63,8 @@ class Truncation(job_kit.JobCase):
         (node,) = self.begin()
         node.write(DATABASE, f"m v=1i {2 * job_kit.START + job_kit.DAY}")
         self.assertIn("No shard group needs", self.said())
-        self.cluster.write_command("UpdateRetentionPolicy", Database=DATABASE, Name="rp", ShardGroupDuration=3600 * SECOND)
+        self.cluster.write_command("UpdateRetentionPolicy", Database=DATABASE, Name="rp",
+                                   ShardGroupDuration=3600 * SECOND)
         self.assertIn("Truncated shards.", self.said())
 
     def test_recomputing_removes_the_duplicates(self) -> None:

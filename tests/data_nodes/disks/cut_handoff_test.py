@@ -126,7 +126,8 @@ class CutHandoff(unittest.TestCase):
         self.target.write_shard(DATABASE, 1, [f"m,s=7 v=7i {START - 126 * DAY}", *lines([6])])
         self.sender.write_shard(DATABASE, 1, lines([5]))
         pc.wait_for("the node is back", lambda: status(self.cluster)["verdict"] == "ok", 30, 0.3)
-        self.assertRegex(self.cluster.must("entropy", "repair", "1", *kit.TO_THE_END) + self.cluster.must("jobs", "show", "1"),
+        self.assertRegex(self.cluster.must("entropy", "repair", "1", *kit.TO_THE_END) + self.cluster.must("jobs",
+                                                                                                          "show", "1"),
                          "(?s)skipped.*s=7.*2023-07-11")
         self.assertEqual((numbers_on(self.sender), numbers_on(self.target)), ([0, 5, 6], [0, 5, 6, 7]))
         self.target.query(f"DELETE FROM m WHERE time = {START - 126 * DAY}", DATABASE)

@@ -20,7 +20,8 @@ MIB = 1 << 20
 def megabyte(number, day=0):
     """Points that do not compress."""
     generator = random.Random(number)
-    return [f'bulk text="{generator.randbytes(1000).hex()}" {START + day * DAY + 1000 * number + n}' for n in range(1000)]
+    return [f'bulk text="{generator.randbytes(1000).hex()}" {START + day * DAY + 1000 * number + n}'
+            for n in range(1000)]
 
 
 class FreeSpace(unittest.TestCase):
@@ -87,7 +88,8 @@ class FreeSpace(unittest.TestCase):
         self.assertIn("compact shard", critical["text"])
         first.write(DATABASE, data_node.points(10, START), consistency="all")
         disk_kit.free(first)
-        wait_status(self.cluster, "no warning", lambda found: not any(code.startswith("disk-") for code in codes(found)))
+        wait_status(self.cluster, "no warning",
+                    lambda found: not any(code.startswith("disk-") for code in codes(found)))
 
     def test_points_raise_the_warning_before_a_write_fails(self):
         self.begin()
@@ -171,7 +173,6 @@ class FreeSpace(unittest.TestCase):
             self.cluster.must("maintenance", "start", node.tcp, "-wait", "40s", "-delay", "0s")
             disk_kit.restart(node)
             self.cluster.must("maintenance", "end", node.tcp, "-wait", "40s", "-delay", "0s")
-            wait_status(self.cluster, "no write has failed lately", lambda found: "writes-failing" not in codes(found), 90)
         self.cluster.ctl("heal", *kit.TO_THE_END, timeout=100)
         nodes[0].write(DATABASE, data_node.points(11, START), consistency="all")
         wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok", 90)

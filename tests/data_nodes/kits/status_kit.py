@@ -25,11 +25,12 @@ def status(cluster: scenario.Cluster, server: pc.Node | None = None) -> Status:
 
 
 def accepting_splits(found: Status) -> Status:
-    """Turns the warning of split databases into a note, for a scenario that has chosen to spread them without gateways."""
+    """Turns the warning of split databases into a note, for a scenario that spreads them without gateways."""
     warnings = [each for each in found["causes"] if each["code"] == "databases-split"]
     if not warnings:
         return found
-    reasons, causes = ([each for each in found[key] if each["code"] != "databases-split"] for key in ("reasons", "causes"))
+    reasons, causes = ([each for each in found[key] if each["code"] != "databases-split"]
+                       for key in ("reasons", "causes"))
     return {**found, "reasons": reasons, "causes": causes, "notes": found["notes"] + warnings,
             "verdict": found["verdict"] if reasons else "ok"}
 

@@ -264,7 +264,8 @@ class Reboot(unittest.TestCase):
 
         def look():
             done = self.cluster.ctl("-o", "json", "status", bind=",".join(node.http for node in self.cluster.nodes))
-            if done.returncode > 1 or (done.returncode and status_kit.accepting_splits(json.loads(done.stdout))["reasons"]):
+            if done.returncode > 1 or (done.returncode
+                                       and status_kit.accepting_splits(json.loads(done.stdout))["reasons"]):
                 warnings.append(f"{time.strftime('%X')} {json.loads(done.stdout).get('reasons', done.stdout)}")
         with self.repeating(look, 0.5):
             yield

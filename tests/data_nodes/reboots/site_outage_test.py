@@ -40,7 +40,8 @@ class ThreeHosts(Hosts, unittest.TestCase):
             self.skipTest("it needs --nodes real and --gateways")
         self.cluster, self.dead = self.enterContext(kit.Cluster(3)), set()
         self.cluster.form()
-        pc.wait_for("the placement is stored", lambda: not self.cluster.ctl("placement", "spread", "-force").returncode, 30, 0.5)
+        pc.wait_for("the placement is stored", lambda: not self.cluster.ctl("placement", "spread", "-force").returncode,
+                    30, 0.5)
         settings = dataclasses.replace(retrying_every(retry_seconds), continuous_query_interval="1s")
         self.x, self.y, self.off = self.cluster.join_data(3, settings)
         self.cluster.create_database(DATABASE, 2)

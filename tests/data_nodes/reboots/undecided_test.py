@@ -36,7 +36,8 @@ class Undecided(unittest.TestCase):
         self.begin_maintenance()
         for server in (self.leader, self.follower):
             connection, seen = pc.connect(server.http, 10), collections.Counter()
-            with concurrent.futures.ThreadPoolExecutor(1) as pool, contextlib.suppress(OSError, http.client.HTTPException):
+            with concurrent.futures.ThreadPoolExecutor(1) as pool, contextlib.suppress(OSError,
+                                                                                       http.client.HTTPException):
                 while server.alive():
                     connection.request("GET", f"/data-ready?node={self.unfit.tcp}")
                     seen[connection.getresponse().read()] += 1
@@ -61,7 +62,8 @@ class Undecided(unittest.TestCase):
         self.leader.kill()
         self.other.kill()
         time.sleep(12)
-        self.assertEqual((reason(self.follower, self.unfit), reason(self.follower, self.fit)), ("maintenance", "undecided"))
+        self.assertEqual((reason(self.follower, self.unfit), reason(self.follower, self.fit)),
+                         ("maintenance", "undecided"))
         self.fit.kill()
         pc.wait_for("the last node gets the clients", lambda: reason(self.follower, self.unfit) == "undecided", 30, 0.2)
 

@@ -224,7 +224,8 @@ class Rebuild(unittest.TestCase):
         new = self.enterContext(operator_kit.Cluster(1))
         new.keeps_defaults = True
         new.form().join_data(3, operator_kit.QUICK)
-        self.assertIn("Will set the placement rule of database wide to spread", new.must("restore", "-y", self.directory))
+        self.assertIn("Will set the placement rule of database wide to spread",
+                      new.must("restore", "-y", self.directory))
         self.assertEqual(rules(new), {"db": "together", "wide": "spread", "empty": "together"})
         self.assertEqual((is_split(new, "db"), is_split(new, "wide")), (False, True))
 

@@ -59,8 +59,10 @@ class Defaults(UpgradeCase):
         self.upgrade(self.cluster.nodes[0])
         found = wait_status(self.cluster, "the warning", lambda found: "single-replica-inherited" in codes(found))
         self.assertEqual(codes(found), {"single-replica-inherited", "databases-split"})
-        placed = {each["name"]: (each["rule"], each["min-replicas"]) for each in self.cluster.answer("placement")["databases"]}
-        self.assertEqual(placed, {DATABASE: ("together", 1), "one": ("spread", 1), "two": ("spread", 2), "kept": ("together", 2)})
+        placed = {each["name"]: (each["rule"], each["min-replicas"])
+                  for each in self.cluster.answer("placement")["databases"]}
+        self.assertEqual(placed, {DATABASE: ("together", 1), "one": ("spread", 1), "two": ("spread", 2),
+                                  "kept": ("together", 2)})
         for database, owners in before.items():
             first.write(database, lines(range(100), day=1), consistency="all")
             self.assertCountEqual(self.layout(database), owners * 2)

@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterator
 
 from ..module_utils.common import Json, read
-from .site import Site, address, host_of
+from .site import Site, address
 
 #: Data nodes stamp points with their own clocks, so queries up to now() lack those of a node that is ahead.
 CLOCK_OFFSET_SECONDS_MAX = 5
