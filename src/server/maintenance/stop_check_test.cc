@@ -93,6 +93,18 @@ class DataStopTest : public ::testing::Test {
       model::BootstrapCluster(model::GroupId{1}, "m:8091", "m:8089"), {}, nullptr};
 };
 
+TEST_F(DataStopTest, ANodeWithABrokenLogMayStopAlthoughTheOtherOwnerHasMissedWrites) {
+  Doubt(model::DoubtCause::kMissedWrites);
+  Review();
+  EXPECT_EQ(CodesOf(Check(Self())), Codes{"last-replica"});
+  supervisor::NodeActivity activity{now_};
+  activity.statistics.shards[ShardId(1)].log_errors = 1;
+  Self().activity = std::make_shared<const supervisor::NodeActivity>(activity);
+  EXPECT_EQ(CodesOf(Check(Self())), Codes{});
+  Peer().state = supervisor::DataNodeState::kDown;
+  EXPECT_EQ(CodesOf(Check(Self())), Codes{"last-replica"});
+}
+
 TEST_F(DataStopTest, EveryFaultOfTheOtherOwnerIsAnObstacleThatForceDoesNotCover) {
   EXPECT_EQ(CodesOf(Check(Self())), Codes{});
   const supervisor::CensusReport healthy = census_;
