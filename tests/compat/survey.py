@@ -148,6 +148,7 @@ class Survey:
     def setup(self):
         """Nodes a and b own shards 1 to 4; node c is empty."""
         self.server.admin = f"{pc.LOOPBACK}:{pc.free_port()}"
+        self.cluster.keeps_defaults = self.cluster.bin_dir != harness.BIN   # The last release spreads by itself.
         self.cluster.form()
         first, _, _ = (self.new_data(name) for name in "abc")
         self.ctl("add-data -dry-run {a}", "add-data {a}")

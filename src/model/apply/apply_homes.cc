@@ -17,6 +17,7 @@
 #include "model/apply/shard_group_rules.h"
 #include "model/backups/restores.h"
 #include "model/jobs/barrier_database.h"
+#include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 
 namespace almanac::model {
@@ -194,7 +195,19 @@ void NoteAddedDataNode(Draft& draft) {
 }
 
 void AdoptDefaults(Draft& draft) {
-  StoreRules(draft, WithDefaults(RulesOf(draft.internal), draft.state));
+  std::set<ShardId> moving;
+  for (const auto& job : JobsOf(draft.internal).jobs) {
+    job->ForEachUnfinished([&](std::size_t, const ShardTask& task) {
+      const ShardPlace place = draft.shard_index.Find(draft.state.databases, task.shard);
+      if (task.kind != TaskKind::kMove || !place) return false;
+      const ShardOwners& owners =
+          std::ranges::find(place.group->shards, task.shard, &Shard::id)->owners;
+      if (owners.Contains(task.source) && owners.Contains(task.destination))
+        moving.insert(task.shard);
+      return false;
+    });
+  }
+  StoreRules(draft, WithDefaults(RulesOf(draft.internal), draft.state, moving));
 }
 
 void ForgetHomesOf(Draft& draft, const std::string& database) {

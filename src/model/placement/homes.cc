@@ -14,7 +14,7 @@ namespace almanac::model {
 namespace {
 
 /// Whether the policy asks for one replica, and its newest group has no more.
-bool KeepsOneReplica(const RetentionPolicy& policy) {
+bool KeepsOneReplica(const RetentionPolicy& policy, const std::set<ShardId>& moving) {
   if (policy.replica_n > 1) return false;
   const ShardGroup* newest = nullptr;
   policy.shard_groups.ForEach([&](const Ref<ShardGroup>& group) {
@@ -22,8 +22,8 @@ bool KeepsOneReplica(const RetentionPolicy& policy) {
       newest = group.get();
     }
   });
-  return newest == nullptr || std::ranges::any_of(newest->shards, [](const Shard& shard) {
-           return shard.owners.size() == 1;
+  return newest == nullptr || std::ranges::any_of(newest->shards, [&](const Shard& shard) {
+           return shard.owners.size() == 1 + moving.count(shard.id);
          });
 }
 
@@ -121,7 +121,8 @@ PlacementRules DefaultRules() {
   return {.default_rule = PlacementRule::kTogether, .min_replicas = kDefaultMinReplicas};
 }
 
-PlacementRules WithDefaults(PlacementRules rules, const PublicState& state) {
+PlacementRules WithDefaults(PlacementRules rules, const PublicState& state,
+                            const std::set<ShardId>& moving) {
   if (rules.has_defaults()) return rules;
   state.databases.ForEach([&](const Database& database) {
     if (database.name == kInternalDatabase || IsBarrier(database)) return;
@@ -131,7 +132,7 @@ PlacementRules WithDefaults(PlacementRules rules, const PublicState& state) {
       entry.rule = PlacementRule::kSpread;
     }
     database.retention_policies.ForEach([&](const RetentionPolicy& policy) {
-      if (!KeepsOneReplica(policy)) return;
+      if (!KeepsOneReplica(policy, moving)) return;
       entry.min_replicas = 1;
       entry.is_inherited = true;
     });

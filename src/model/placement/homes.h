@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -119,8 +120,10 @@ struct PlacementRules {
 [[nodiscard]] PlacementRules DefaultRules();
 
 /// Gives the defaults to rules that have none, so that the databases of `state` stay as they are:
-/// a split database stays spread, and one with a single replica gets an exception.
-[[nodiscard]] PlacementRules WithDefaults(PlacementRules rules, const PublicState& state);
+/// a split database stays spread, and one with a single replica gets an exception. Each
+/// shard in `moving` has one owner more than replicas.
+[[nodiscard]] PlacementRules WithDefaults(PlacementRules rules, const PublicState& state,
+                                          const std::set<ShardId>& moving = {});
 
 /// PlacementRules::ReplicasOf() in this cluster.
 [[nodiscard]] std::uint32_t ReplicasOf(const Cluster& cluster, const Database& database,

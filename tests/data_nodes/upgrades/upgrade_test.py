@@ -49,6 +49,7 @@ class Defaults(UpgradeCase):
 
     def test_the_upgrade_moves_no_point_and_changes_no_load(self):
         first, *_ = self.begin_with(1)
+        self.cluster.keeps_defaults = True
         self.cluster.join_data(1, kit.QUICK)
         for database, copies in (("one", 1), ("two", 2), ("kept", 2)):
             self.cluster.create_database(database, copies)
@@ -175,6 +176,9 @@ class Rebalances(UpgradeCase):
         self.assert_ends(job, seconds=120)
         self.assertEqual(leader.state()["feature_level"], leader.supported_level())
         self.assertEqual([owner_sets(name) for name in names], [{frozenset([destination])}] * 2)
+
+        placed = self.cluster.answer("placement")["databases"]
+        self.assertEqual([(each["rule"], each["min-replicas"]) for each in placed], [("together", 1)] * 2)
 
         job = start_rebalance(source)
         while not self.job(job)["finished"]:
@@ -345,6 +349,8 @@ class LostShards(UpgradeCase):
         disk_kit.restart(source, lambda: [os.rename(home, saved[home]) for home in saved])
         wait_status(self.cluster, "the loss", lambda found: "shards-lost" in codes(found), 60)
         self.upgrade(self.cluster.nodes[0])
+        pc.wait_for("one replica is accepted",
+                    lambda: not self.cluster.ctl("min-replicas", "1", "-db", DATABASE).returncode)
         source.write(DATABASE, lines(range(1000, 5000)))
         disk_kit.restart(source)
         self.cluster.let_the_leader_see()
