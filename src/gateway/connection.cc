@@ -28,12 +28,13 @@ Connection::Connection(const ConnectionEnvironment& env, UniqueFd socket, const 
       })) {}
 
 Connection::~Connection() {
+  if (!is_open_) --env_.shared.opening;
   env_.loop.Cancel(opening_timer_);
   if (tick_timer_) env_.loop.Cancel(*tick_timer_);
 }
 
 Channel::State Connection::OpenNode() {
-  const Channel::State state = node_->Open(&env_.handshakes);
+  const Channel::State state = node_->Open(handshakes_);
   if (state == Channel::State::kOpen && !std::exchange(has_reached_node_, true)) {
     ++env_.shared.signs_of_life;
   }
@@ -47,7 +48,7 @@ Channel::State Connection::OpenBoth() {
   const Channel::State state = OpenNode();
   const bool is_alive =
       state != Channel::State::kFailed && env_.shared.signs_of_life > earlier_signs_;
-  return is_alive ? asker_.Open(&env_.handshakes) : state;
+  return is_alive ? asker_.Open(handshakes_) : state;
 }
 
 bool Connection::Advance() {
@@ -55,6 +56,7 @@ bool Connection::Advance() {
     const Channel::State state = OpenBoth();
     if (state == Channel::State::kFailed) return false;
     is_open_ = state == Channel::State::kOpen;
+    if (is_open_) --env_.shared.opening;
   }
   conversation_.Resume();
   MoveBytes();

@@ -58,6 +58,8 @@ class Connection {
   EventLoop::TimerId opening_timer_;
   std::optional<EventLoop::TimerId> tick_timer_;
   const std::uint64_t earlier_signs_ = env_.shared.signs_of_life;
+  /// Null if no other connection was opening, because a handover would then only add a delay.
+  WorkerPool* const handshakes_ = env_.shared.opening++ > 0 ? &env_.handshakes : nullptr;
   bool has_reached_node_ = false;
   bool has_ticked_ = false;
   bool is_open_ = false;

@@ -55,6 +55,7 @@ struct SharedState {
   std::set<ShardId> damaged_shards{};
 
   std::size_t connections = 0;
+  std::size_t opening = 0;  ///< Those of them whose handshakes have not ended.
   std::uint64_t reads = 0;
   std::uint64_t mended = 0;
   std::uint64_t released_early = 0;

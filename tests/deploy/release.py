@@ -13,7 +13,7 @@ from tls_test import Authority
 CHART = kit.DEPLOY / "helm/almanac"
 TRIAL = f"--values={CHART}/values-trial.yaml"
 #: The node has as few as two cores.
-SMALL = "data.resources.requests.cpu=50m"
+SMALL = "data.resources.requests.cpu=50m,gateway.resources.requests.cpu=50m"
 #: For the tests in which no client runs.
 HASTY = ("data.startDelaySeconds=0", "data.stopDelaySeconds=0", "meta.env.INFLUXDB_SHARDS_MOVE_GRACE=3s")
 

@@ -31,3 +31,7 @@ data:
                 app.kubernetes.io/instance: "{{ .Release.Name }}"
 backup:
   enabled: false
+
+gateway:
+  resources:
+    requests: {cpu: 50m, memory: 128Mi}

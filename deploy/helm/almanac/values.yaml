@@ -73,7 +73,7 @@ gateway:
   # Runs influxd-gateway from meta.image in each data pod, because a query can otherwise lack points. See docs/gateway.md.
   enabled: true
   resources:
-    requests: {cpu: 50m, memory: 128Mi}
+    requests: {cpu: 250m, memory: 128Mi}
 
 # All other containers of the data pods, and the Jobs, including the backup.
 helpers:

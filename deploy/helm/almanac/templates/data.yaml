@@ -139,7 +139,7 @@
                   - /bin/sh
                   - -c
                   - while curl -sm 5 localhost:8090/metrics | grep -qx 'almanac_gateway_node_up 1'; do sleep 1; done
-          resources: {{ dig "resources" (dict "requests" (dict "cpu" "50m" "memory" "128Mi")) $gateway | toJson }}
+          resources: {{ dig "resources" (dict "requests" (dict "cpu" "250m" "memory" "128Mi")) $gateway | toJson }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/influxdb, readOnly: true}
             - {name: setup, mountPath: /run/setup, readOnly: true}
