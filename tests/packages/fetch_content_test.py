@@ -4,6 +4,7 @@
 """A project outside the checkout gets the client library with FetchContent from a local git URL."""
 import json
 import shutil
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -55,7 +56,9 @@ class Configure(unittest.TestCase):
         (unrelated,) = [command for command in commands if "unrelated.dir" in command[-1]]
         self.assertEqual(unrelated[1:unrelated.index("-o")], ["-O0"])
         (consumer,) = [command for command in commands if "consumer.dir" in command[-1]]
-        self.assertIn("-std=gnu++20", consumer)
+        # CMake names no standard if the compiler's default is the right one.
+        macros = subprocess.check_output([*consumer[:consumer.index("-o")], "-dM", "-E", "-xc++", "/dev/null"])
+        self.assertIn(b"#define __cplusplus 202002L", macros.splitlines())
         run("cmake", "--install", build, "--prefix", build / "installed")
         self.assertFalse((build / "installed").exists())
         run("cmake", build, "-DALMANAC_INSTALL=ON")
