@@ -183,6 +183,7 @@ class Mishaps(TrialCase):
         self.assert_refused("start", 1, "its processes still run .*almanac-trial stop")
         self.assert_refused("start -dir moved", 1, rf"in use by process \d+ \(influxd-meta .*{FILES}/meta1/config\)")
         self.assertIn("Another one runs in", self.run_commands("almanac-trial stop -dir moved"))
+        self.run_commands(f"mkdir -p {FILES}/data1/data")  # As a running node does when it writes.
         self.assertIn("Stopped the cluster", self.run_commands("almanac-trial stop -wipe; almanac-trial start"))
 
     def test_a_moved_cluster_keeps_its_points(self):
