@@ -190,7 +190,9 @@ class Survey:
                      "/entropy/repair?shard=1&dry-run=true")
 
     def placement_and_maintenance(self):
-        self.ctl("placement together -db db", "placement spread -db db", "placement spread -db missing",
+        # The rule `spread` needs gateways, or -force.
+        self.names["force"] = "-force" if self.cluster.bin_dir == harness.BIN else "-dry-run=false"
+        self.ctl("placement together -db db", "placement spread {force} -db db", "placement spread -db missing",
                  "maintenance start -dry-run {a}", "maintenance start -delay 0s {a}",
                  "maintenance start -wait 0s {b}", "maintenance end -delay 0s {a}", "maintenance start -wait 0s {root}")
         self.request("POST", "/placement?rule=spread&db=db&force=true", "/placement",
@@ -255,9 +257,10 @@ class Survey:
             # The rate is null at first. The release may already have shown one, so wait for it.
             pc.wait_for("the repair has a rate", lambda: max(
                 self.server.get_json("/jobs")["jobs"], key=lambda each: each["id"])["bytes-per-second"], 60, 0.1)
-        self.request("POST", "/jobs/pause?id={job}", "/jobs/resume?id={job}", "/jobs/cancel?id={job}&dry-run=true",
+        # A job that has just been resumed does not show its wait yet.
+        self.request("POST", "/jobs/cancel?id={job}&dry-run=true",
                      "/kill-copy-shard?src={a}&dest={c}&shard=3&dry-run=true",
-                     "/entropy/kill-repair?shard=4&dry-run=true")
+                     "/entropy/kill-repair?shard=4&dry-run=true", "/jobs/pause?id={job}", "/jobs/resume?id={job}")
         self.ctl("jobs pause {job}", "jobs resume {job}", "entropy kill-repair -y 4", "kill-copy-shard -y {a} {c} 3")
         # Undoing a move also takes a grace. The next phases need the same state in both versions.
         self.restart(usual)
