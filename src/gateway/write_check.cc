@@ -8,10 +8,13 @@
 
 #include "gateway/rules.h"
 #include "wire/data_node_codec.h"
+#include "wire/point_codec.h"
 #include "wire/protobuf/field_reader.h"
 
 namespace almanac::gateway {
 namespace {
+
+using wire::data_node::AppendBigEndian;
 
 constexpr std::size_t kPointLengthBytes = 4;
 /// A cut in a larger write nearly always breaks the lengths of its points, so it is never sent.
@@ -33,10 +36,6 @@ bool IsNodeTime(std::string_view text) {
                   BigEndianNumber(text.substr(9, 4))};
   return text.front() == (text.size() == kShortTimeBytes ? 1 : 2) && time.second < kSecond &&
          time >= kFirst && time <= kLast;
-}
-
-void AppendBigEndian(std::uint64_t number, unsigned size, std::string* out) {
-  while (size-- > 0) *out += static_cast<char>(number >> (8 * size));
 }
 
 /// The write as a handoff queue stores it: its length, the shard, and each point with its length.

@@ -14,13 +14,13 @@ constexpr std::size_t kGoTimeBytes = 15;
 constexpr char kGoTimeVersion = 1;
 constexpr std::uint64_t kGoTimeUtc = 0xFFFF;
 
+}  // namespace
+
 void AppendBigEndian(std::uint64_t value, int bytes, std::string* out) {
   for (int shift = 8 * (bytes - 1); shift >= 0; shift -= 8) {
     out->push_back(static_cast<char>(value >> shift & 0xFF));
   }
 }
-
-}  // namespace
 
 std::string EncodePoint(const Point& point) {
   std::string out;

@@ -20,6 +20,9 @@ struct Point {
   friend bool operator==(const Point&, const Point&) = default;
 };
 
+/// Appends the lowest `bytes` bytes of the value, as a node writes lengths and times.
+void AppendBigEndian(std::uint64_t value, int bytes, std::string* out);
+
 /// Does not check the point.
 [[nodiscard]] std::string EncodePoint(const Point& point);
 
