@@ -14,12 +14,12 @@ almanac_library(model
     events/describe_databases.cc events/describe_jobs.cc events/describe_nodes.cc events/describe_shards.cc events/describe_users.cc
     events/event.cc events/event_history.cc events/record.cc
     conditions/observations.cc apply/apply_observations.cc events/describe_observations.cc
-    conditions/doubts.cc apply/apply_doubts.cc
+    conditions/doubts.cc apply/apply_doubts.cc conditions/gaps.cc apply/apply_gaps.cc
     backups/restores.cc apply/apply_restore.cc apply/restore_rules.cc events/describe_restores.cc
     conditions/disks.cc apply/apply_disks.cc conditions/maintenance.cc apply/apply_maintenance.cc
     apply/apply_database_moves.cc apply/moving_groups.cc conditions/evidence.cc apply/evidence_rules.cc
     placement/capacity.cc placement/homes.cc apply/apply_homes.cc apply/home_rules.cc events/describe_homes.cc
-    apply/apply_runners.cc queries/parse_reach.cc queries/query_access.cc queries/query_reach.cc
+    apply/apply_runners.cc queries/parse_reach.cc queries/query_access.cc queries/query_reach.cc queries/query_tokens.cc
     directory_name.cc state_digest.cc apply/subscription_url.cc user.cc
   DEPS almanac_base)
 

@@ -7,6 +7,7 @@
 
 #include "model/backups/restores.h"
 #include "model/conditions/disks.h"
+#include "model/conditions/gaps.h"
 #include "model/conditions/maintenance.h"
 #include "model/conditions/observations.h"
 #include "model/events/event_history.h"
@@ -66,6 +67,7 @@ Digest Cluster::full_digest() const {
   if (state.disks) builder.Add("disks").Add(StateDigest(*state.disks));
   if (state.rules) builder.Add("rules").Add(StateDigest(*state.rules));
   if (state.maintenance) builder.Add("maintenance").Add(StateDigest(*state.maintenance));
+  if (state.gaps) builder.Add("gaps").Add(StateDigest(*state.gaps));
   if (!state.access.empty()) {
     builder.Add("access").Add(state.access.accounts.digest()).Add(state.access.roles.digest());
   }

@@ -30,6 +30,7 @@ namespace almanac::model {
 class EventHistory;
 struct CopyRecords;
 struct Disks;
+struct Gaps;
 struct Maintenance;
 struct Observations;
 struct Placement;
@@ -81,6 +82,7 @@ struct PrivateState {
   std::shared_ptr<const Disks> disks = nullptr;
   std::shared_ptr<const PlacementRules> rules = nullptr;
   std::shared_ptr<const Maintenance> maintenance = nullptr;
+  std::shared_ptr<const Gaps> gaps = nullptr;  ///< Null before the first one; see GapsOf().
 };
 
 /// One version of the state. Change one by Apply(); the codec builds one from decoded parts.

@@ -20,6 +20,7 @@
 #include "model/backups/restore_commands.h"
 #include "model/conditions/disks.h"
 #include "model/conditions/doubt_commands.h"
+#include "model/conditions/gap_commands.h"
 #include "model/conditions/maintenance.h"
 #include "model/conditions/observation_commands.h"
 #include "model/feature_level.h"
@@ -420,7 +421,7 @@ using CommandVariant = std::variant<
     NoteLeader, NoteShards, GiveUpShards, RecordMerge, SetPlacementRule, SetHomes, RestorePlacement,
     SetMaintenance, RecordDisk, SettleCopies, HoldTask, MoveDatabase, PassLease, GrantQueries,
     ForgetRunner, NoteFiles, NoteProcess, NoteCopies, SetMinReplicas, SettleReplicas,
-    TruncateGroups, SetFreeSpace>;
+    TruncateGroups, SetFreeSpace, NoteGaps>;
 
 /// Any command. Copies and moves are defined in commands.cc: the standard library instantiates
 /// thousands of functions for those of so large a variant, in each file that uses them.

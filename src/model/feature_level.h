@@ -27,7 +27,7 @@ enum class FeatureLevel : std::uint32_t {
   kTurns,          ///< Expiry does not bar a node that runs the continuous queries at each turn.
   kDoubts,         ///< Records of what copies may lack; NoteProcess.
   kCreates,        ///< A create without a policy changes no existing database; absences.
-  kDefaults,       ///< The default rule, the minimum of replicas, TruncateGroups, SetFreeSpace.
+  kDefaults,       ///< The default rule and minimum, TruncateGroups, SetFreeSpace, NoteGaps.
   kEnd,
 };
 

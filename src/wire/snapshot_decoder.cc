@@ -65,6 +65,8 @@ class StateBuilder {
         return TakePart(field.bytes, &model::PrivateState::rules);
       case RecordKind::kMaintenance:
         return TakePart(field.bytes, &model::PrivateState::maintenance);
+      case RecordKind::kGaps:
+        return TakePart(field.bytes, &model::PrivateState::gaps);
       case RecordKind::kShardJobs:
         return Decode(field.bytes, &shard_jobs_.emplace());
       case RecordKind::kShardJob:

@@ -85,6 +85,9 @@ void WriteShardJobs(const model::PrivateState& state, RecordWriter& writer) {
   if (const auto& marks = state.maintenance) {
     writer.Write(RecordKind::kMaintenance, [&](auto& out) { EncodeMessage(*marks, out); });
   }
+  if (const auto& gaps = state.gaps) {
+    writer.Write(RecordKind::kGaps, [&](auto& out) { EncodeMessage(*gaps, out); });
+  }
   model::CopyRecordsOf(state).by_copy.ForEach([&](const auto&, const model::CopyRecord& record) {
     writer.Write(RecordKind::kCopyRecord, [&](auto& out) { EncodeMessage(record, out); });
   });

@@ -85,6 +85,7 @@ Applied Apply(const std::shared_ptr<const Cluster>& cluster, const Command& comm
     if (Outcome current = CheckEvidence(*cluster, command); !current.ok()) return current;
     Outcome outcome = std::visit([&](const auto& c) { return ApplyTo(draft, c, entry); }, command);
     if (outcome.ok()) MarkUnsafeRunners(*cluster, draft, command, entry);
+    if (outcome.ok()) NoteGapsOfCommand(*cluster, draft, command, entry);
     const bool is_ours = TypeNumber(command) >= kFirstOwnType;
     draft.advances_index = !is_ours || (outcome.ok() && draft.advances_index);
     return outcome;

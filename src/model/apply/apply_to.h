@@ -107,6 +107,13 @@ Outcome NoteRestoredShards(Draft& draft, const std::vector<ShardNote>& notes,
 /// Opens or closes DoubtCause::kJoining. Call it after a change of the task's step or wait.
 void UpdateJoinDoubt(Draft& draft, ShardTask& task, const EntryContext& entry);
 
+// apply_gaps.cc
+Outcome ApplyTo(Draft& draft, const NoteGaps& command, const EntryContext& entry);
+/// Records what only this entry can tell: the database of a dropped shard, and the skipped runs of
+/// the continuous queries.
+void NoteGapsOfCommand(const Cluster& before, Draft& after, const Command& command,
+                       const EntryContext& entry);
+
 // apply_homes.cc
 Outcome ApplyTo(Draft& draft, const SetPlacementRule& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const SetHomes& command, const EntryContext& entry);

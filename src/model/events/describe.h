@@ -144,6 +144,7 @@ void Describe(EventScope& scope, const SettleCopies& command);
 void Describe(EventScope& scope, const SetMaintenance& command);
 void Describe(EventScope& scope, const PassLease& command);
 void Describe(EventScope& scope, const GrantQueries& command);
+void Describe(EventScope& scope, const NoteGaps& command);
 
 // describe_homes.cc
 void Describe(EventScope& scope, const SetPlacementRule& command);

@@ -5,11 +5,14 @@
 //
 // Layer: model.
 #include <algorithm>
+#include <array>
+#include <set>
 #include <string>
 #include <string_view>
 
 #include "base/go/go_time.h"
 #include "base/numbers.h"
+#include "model/conditions/gaps.h"
 #include "model/conditions/observations.h"
 #include "model/events/describe.h"
 #include "model/events/event_history.h"
@@ -131,6 +134,34 @@ void Describe(EventScope& scope, const GrantQueries& command) {
   if (command.recomputes_since == 0 || node == nullptr) return;
   scope.Add("continuous-query.recompute", "", node->tcp_address,
             "recomputes all results since " + FormatGoTime(WallTime{command.recomputes_since}));
+}
+
+// Each gateway reports the start and the end of a statement, so a minute has only one event.
+void Describe(EventScope& scope, const NoteGaps& command) {
+  constexpr const char* kDelete = "points.delete";
+  std::set<std::string> named{""};
+  if (!command.deletions.empty()) {
+    const EventFilter recent{
+        .since = ClampedSum(scope.now, -Duration(std::chrono::minutes(1)).count()),
+        .action = kDelete};
+    for (const Event* event : EventsOf(scope.before.private_state()).Select(recent)) {
+      named.insert(event->database);
+    }
+  }
+  for (const auto& [database, time] : command.deletions) {
+    if (time <= GapsOf(scope.before).DeletedAt(database)) continue;
+    if (!named.insert(EventText(database)).second) continue;
+    scope.Add(kDelete, database, "",
+              "a DELETE or DROP ran at " + FormatGoTime(WallTime{time - time % 1'000'000'000}));
+  }
+  constexpr auto kActions =
+      std::to_array<std::string_view>({"shard.fill", "continuous-query.recomputed",
+                                       "continuous-query.left-out", "continuous-query.accept"});
+  for (const GapEvent& event : command.events) {
+    const std::size_t at = static_cast<std::size_t>(event.kind) - 1;
+    if (at < kActions.size())
+      scope.Add(kActions.at(at), event.database, event.object, event.detail);
+  }
 }
 
 void Describe(EventScope& scope, const SetMaintenance& command) {

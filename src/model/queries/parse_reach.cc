@@ -68,32 +68,6 @@ std::int64_t ClampedMultiple(std::uint64_t count, std::int64_t duration) {
   return __builtin_mul_overflow(count, duration, &product) ? kMaxTime : product;
 }
 
-/// Reads a duration such as 90m or 1h30m. Returns 0 for any other text.
-std::int64_t ParseQueryDuration(std::string_view text) {
-  constexpr std::int64_t kOneSecond = 1'000'000'000;
-  constexpr auto kQueryUnits =
-      std::to_array<std::pair<std::string_view, std::int64_t>>({{"ns", 1},
-                                                                {"u", 1'000},
-                                                                {"ms", 1'000'000},
-                                                                {"s", kOneSecond},
-                                                                {"m", 60 * kOneSecond},
-                                                                {"h", 3'600 * kOneSecond},
-                                                                {"d", 86'400 * kOneSecond},
-                                                                {"w", 604'800 * kOneSecond}});
-  std::int64_t sum = 0;
-  while (!text.empty()) {
-    const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789"));
-    text.remove_prefix(digits.size());
-    const auto unit = std::ranges::find_if(
-        kQueryUnits, [&](const auto& each) { return text.starts_with(each.first); });
-    const std::optional<std::uint64_t> count = ParseUnsigned(digits);
-    if (!count || unit == kQueryUnits.end()) return 0;
-    text.remove_prefix(unit->first.size());
-    sum = ClampedSum(sum, ClampedMultiple(*count, unit->second));
-  }
-  return sum;
-}
-
 class ReachParser {
  public:
   ReachParser(std::string_view database, std::string_view statement)
@@ -170,6 +144,31 @@ class ReachParser {
 };
 
 }  // namespace
+
+std::int64_t ParseQueryDuration(std::string_view text) {
+  constexpr std::int64_t kOneSecond = 1'000'000'000;
+  constexpr auto kQueryUnits =
+      std::to_array<std::pair<std::string_view, std::int64_t>>({{"ns", 1},
+                                                                {"u", 1'000},
+                                                                {"ms", 1'000'000},
+                                                                {"s", kOneSecond},
+                                                                {"m", 60 * kOneSecond},
+                                                                {"h", 3'600 * kOneSecond},
+                                                                {"d", 86'400 * kOneSecond},
+                                                                {"w", 604'800 * kOneSecond}});
+  std::int64_t sum = 0;
+  while (!text.empty()) {
+    const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789"));
+    text.remove_prefix(digits.size());
+    const auto unit = std::ranges::find_if(
+        kQueryUnits, [&](const auto& each) { return text.starts_with(each.first); });
+    const std::optional<std::uint64_t> count = ParseUnsigned(digits);
+    if (!count || unit == kQueryUnits.end()) return 0;
+    text.remove_prefix(unit->first.size());
+    sum = ClampedSum(sum, ClampedMultiple(*count, unit->second));
+  }
+  return sum;
+}
 
 QueryReach ParseQueryReach(std::string_view database, std::string_view statement) {
   return ReachParser(database, statement).Parse();

@@ -44,6 +44,9 @@ struct QueryReach {
   }
 };
 
+/// Reads a duration such as 90m or 1h30m. Returns 0 for any other text.
+[[nodiscard]] std::int64_t ParseQueryDuration(std::string_view text);
+
 /// Reads a CREATE CONTINUOUS QUERY statement of `database`. It accepts any text.
 [[nodiscard]] QueryReach ParseQueryReach(std::string_view database, std::string_view statement);
 

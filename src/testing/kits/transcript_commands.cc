@@ -326,6 +326,13 @@ void Read(Line& l, NoteFiles& c) {
 /// Changes one copy. in=INDEX is the entry that opened the doubt to close. With epoch=, the line
 /// describes a NoteFiles too.
 /// With absent=NODE, it instead records an absence, with a debt for each sender=NODE.
+void Read(Line& l, NoteGaps& c) {
+  for (const std::string& name : l.Texts("deleted")) c.deletions.push_back({name, l.Time("time")});
+  if (const auto stage = l.MaybeNumber("stage")) {
+    c.results.push_back({l.NumberOr("id", 0), l.Text("db"), l.Text("query"), l.Time("from"),
+                         l.Time("until"), static_cast<ResultGapStage>(*stage)});
+  }
+}
 void Read(Line& l, NoteCopies& c) {
   if (const auto node = l.MaybeNumber("absent")) {
     Absence& absence = c.absences.emplace_back(Absence{NodeId(*node), l.Time("left")});

@@ -11,6 +11,7 @@
 #include "model/backups/restores.h"
 #include "model/conditions/disks.h"
 #include "model/conditions/doubts.h"
+#include "model/conditions/gaps.h"
 #include "model/conditions/maintenance.h"
 #include "model/conditions/observations.h"
 #include "model/jobs/copy_records.h"
@@ -232,6 +233,14 @@ void DumpRules(const PlacementRules& rules, std::vector<std::string>& lines) {
 }
 
 void DumpDisksAndMaintenance(const Cluster& cluster, std::vector<std::string>& lines) {
+  for (const Deletion& each : GapsOf(cluster).deletions) {
+    lines.push_back("deleted" + Shown("db", each.database) + " time=" + FormatTime(each.time));
+  }
+  for (const ResultGap& gap : GapsOf(cluster).results) {
+    lines.push_back("gap" + Shown("id", gap.id) + Shown("db", gap.database) +
+                    Shown("query", gap.query) + " from=" + FormatTime(gap.from) + " until=" +
+                    FormatTime(gap.until) + Shown("stage", static_cast<std::uint64_t>(gap.stage)));
+  }
   for (const NodeDisk& disk : DisksOf(cluster).nodes) {
     const std::string node = Shown("node", disk.node.value());
     lines.push_back("disk" + node + Shown("epoch", disk.epoch) + Shown("kind", Name(disk.kind)) +

@@ -16,6 +16,7 @@
 #include "wire/schema/access_layouts.h"
 #include "wire/schema/data_layouts.h"
 #include "wire/schema/doubt_layouts.h"
+#include "wire/schema/gap_layouts.h"
 #include "wire/schema/node_layouts.h"
 #include "wire/schema/observation_layouts.h"
 #include "wire/schema/restore_layouts.h"

@@ -20,6 +20,7 @@
 #include "wire/schema/access_layouts.h"
 #include "wire/schema/doubt_layouts.h"
 #include "wire/schema/event_layouts.h"
+#include "wire/schema/gap_layouts.h"
 #include "wire/schema/node_layouts.h"
 #include "wire/schema/observation_layouts.h"
 #include "wire/schema/restore_layouts.h"
@@ -60,6 +61,7 @@ enum class RecordKind : std::uint32_t {
   kDisks = 60,
   kPlacementRules = 61,
   kMaintenance = 62,
+  kGaps = 63,
 };
 
 template <>
