@@ -69,6 +69,7 @@ bool Connection::Advance() {
   asker_.Wait();
   if (node_) node_->Wait();
   if (conversation_.awaits_points() && !conversation_.has_bytes_for_asker()) AwaitTick(kStreamTick);
+  if (conversation_.awaits_repair()) AwaitTick(kStreamTick);
   if (conversation_.awaits_upload()) AwaitTick(kUploadTick);
   return true;
 }

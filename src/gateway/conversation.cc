@@ -14,6 +14,10 @@ using wire::data_node::kHeaderByte;
 using wire::data_node::kRecordHeadBytes;
 
 constexpr std::size_t kNodeErrorBytesMax = 1000;
+/// A longer statement counts as a delete in every database.
+constexpr std::size_t kStatementBytesMax = std::size_t{1} << 20U;
+/// How long a delete's error waits for the repair to stop, so that its repetition succeeds.
+constexpr std::chrono::seconds kRepairStopMax{5};
 
 std::string_view TakeFront(std::string_view* bytes, std::uint64_t count) {
   const std::string_view front = bytes->substr(0, count);
@@ -22,6 +26,11 @@ std::string_view TakeFront(std::string_view* bytes, std::uint64_t count) {
 }
 
 }  // namespace
+
+Conversation::~Conversation() {
+  DropMessage();
+  EndDelete();
+}
 
 bool Conversation::wants_asker() const {
   return ending_ == Ending::kOpen && !has_asker_ended_ && phase_ <= Phase::kRequest &&
@@ -102,10 +111,35 @@ void Conversation::TakeRequest(std::string_view* bytes) {
     if (request_type_ == kWriteRequestType) writes_.emplace();
   } else if (handling == Handling::kInspect) {
     if (TakeRecord(bytes, nullptr)) JudgeRequest();
+  } else if (request_type_ == kStatementRequestType) {
+    TakeDelete(bytes);
   } else if (TakeRecord(bytes, &ToNode())) {
     message_.clear();
     phase_ = Phase::kReply;
   }
+}
+
+// The asker deletes its own points meanwhile, so a delete is never withheld from the node.
+void Conversation::TakeDelete(std::string_view* bytes) {
+  const std::string_view offered = *bytes;
+  const bool is_complete = TakeRecord(bytes, &ToNode());
+  if (statement_.size() <= kStatementBytesMax) {
+    statement_ += offered.substr(0, offered.size() - bytes->size());
+  }
+  if (!is_complete) return;
+  const std::string record = std::exchange(statement_, {});
+  deleted_ = record.size() > kStatementBytesMax
+                 ? Deleted()
+                 : ParseDeleted(std::string_view(record).substr(kRecordHeadBytes));
+  const Instant now = shared_.clock.Now();
+  shared_.deletes.Begin(*deleted_, now);
+  if (shared_.deletes.IsGuarded(*deleted_, now)) stop_by_ = now + kRepairStopMax;
+  message_.clear();
+  phase_ = Phase::kReply;
+}
+
+void Conversation::EndDelete() {
+  if (deleted_) shared_.deletes.End(*std::exchange(deleted_, {}), shared_.clock.Now());
 }
 
 // The node sees the connection end within the damaged write. It answers any earlier ones first, so
@@ -128,6 +162,13 @@ void Conversation::JudgeRequest() {
 }
 
 void Conversation::Resume() {
+  if (awaits_repair() && deleted_ && ending_ == Ending::kOpen) {
+    const Instant now = shared_.clock.Now();
+    if (now < stop_by_ && shared_.deletes.IsGuarded(*deleted_, now)) return;
+    stop_by_.reset();
+    to_asker_.Append(RepeatDeleteReply());
+    return AwaitNextRequest();
+  }
   if (phase_ != Phase::kHeld || ending_ != Ending::kOpen) return;
   const Admission admission = shared_.gate.Admit(request_, shared_.clock.Now());
   if (admission == Admission::kHold) return;
@@ -195,7 +236,11 @@ bool Conversation::InspectsReply() const {
 
 void Conversation::TakeReply(std::string_view* bytes) {
   if (message_.empty()) DropMessage();
-  if (!TakeRecord(bytes, InspectsReply() ? nullptr : &to_asker_)) return;
+  if (!TakeRecord(bytes, InspectsReply() || stop_by_ ? nullptr : &to_asker_)) return;
+  if (stop_by_) {
+    phase_ = Phase::kStopping;
+    return Resume();
+  }
   return InspectsReply() ? JudgeReply() : AwaitNextRequest();
 }
 
@@ -256,6 +301,7 @@ void Conversation::TakeProof(std::string_view* bytes) {
 
 void Conversation::AwaitNextRequest() {
   DropMessage();
+  EndDelete();
   has_served_ = true;
   phase_ = Phase::kRequest;
   FromAsker(std::exchange(early_, {}));

@@ -36,7 +36,7 @@ class Conversation {
  public:
   /// `shared` must outlive this object.
   explicit Conversation(SharedState& shared) : shared_(shared) {}
-  ~Conversation() { DropMessage(); }
+  ~Conversation();
   Conversation(const Conversation&) = delete;
   Conversation& operator=(const Conversation&) = delete;
 
@@ -46,7 +46,7 @@ class Conversation {
   void AskerEnded();
   /// If the conversation stays open, its next bytes for the node need a new connection.
   void NodeEnded(Ending how);
-  /// Asks the gate again for a read that it has held.
+  /// Asks the gate again for a read that it has held, or whether a repair has stopped.
   void Resume();
   /// Stops holding back a stream that has points, if the asker would notice a later cut. The asker
   /// can neither kill nor limit a query while it waits for the head of a reply.
@@ -66,6 +66,7 @@ class Conversation {
            request_.kind != ReadKind::kMapType;
   }
   [[nodiscard]] bool awaits_upload() const { return upload_.is_unfinished(); }
+  [[nodiscard]] bool awaits_repair() const { return phase_ == Phase::kStopping; }
   [[nodiscard]] bool awaits_proof() const { return phase_ == Phase::kProof; }
   /// Whether a reset must wait until the asker has received the bytes that were sent before it.
   [[nodiscard]] bool must_deliver() const { return points_.is_flux() && !holds_back_; }
@@ -90,10 +91,13 @@ class Conversation {
     kPoints,
     kNoPoints,  ///< Only the node's close may follow.
     kProof,     ///< The node must prove that it has outlived an empty Flux stream.
+    kStopping,  ///< A delete has met a repair, and its error waits until that has stopped.
   };
 
   void Begin(std::string_view* bytes);
   void TakeRequest(std::string_view* bytes);
+  void TakeDelete(std::string_view* bytes);
+  void EndDelete();
   void TakeWrites(WriteCheck& check, std::string_view bytes);
   void TakeReply(std::string_view* bytes);
   void TakeHttpRequest(std::string_view bytes);
@@ -131,6 +135,9 @@ class Conversation {
   PointStream points_;
   UploadWatch upload_;
   std::optional<WriteCheck> writes_;  ///< Set from the first write on.
+  std::string statement_;             ///< The present delete's record, until it has all passed.
+  std::optional<Deleted> deleted_;    ///< From then until its reply.
+  std::optional<Instant> stop_by_;    ///< Set if that delete has met a repair.
 
   bool has_served_ = false;
   bool needs_header_byte_ = false;

@@ -23,7 +23,8 @@ constexpr std::chrono::seconds kListenRetryPause{1};
 Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, FileSystem& files)
     : options_(std::move(options)),
       loop_(loop),
-      shared_{loop.clock(), ReadGate(options_.first_start)},
+      shared_{loop.clock(), ReadGate(options_.first_start),
+              DeleteLog(options_.first_start, loop.clock().Now())},
       buffer_(kReadBufferBytes),
       handshakes_("handshake", std::clamp(std::thread::hardware_concurrency(), 1U, kHandshakersMax),
                   2 * kGatewayConnectionsMax),
@@ -38,7 +39,7 @@ Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, 
                sender, files, options_.config, shared_.gate, [this] { AdvanceAll(); },
                options_.default_servers,
                [this](const wire::DownMembers& down) { down_watch_.Note(down); },
-               &shared_.damaged_shards}) {}
+               &shared_.damaged_shards, &shared_.deletes}) {}
 
 void Gateway::Start() {
   disk_watch_.Start();
@@ -107,6 +108,7 @@ void Gateway::Advance(std::uint64_t id) {
   }
   shared_.connections = connections_.size();
   if (shared_.gate.wait_end()) poller_.Update();
+  poller_.ReportDeletes();
   if (!shared_.leader_hint.empty()) poller_.FollowHint(std::exchange(shared_.leader_hint, {}));
   if (!options_.tls || shared_.signs_of_life == signs) return;
   const std::uint64_t after = std::exchange(last_woken_id_, last_id_);

@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "gateway/byte_queue.h"
+#include "gateway/delete_log.h"
 #include "gateway/read_gate.h"
 
 namespace almanac::gateway {
@@ -41,6 +42,7 @@ inline constexpr std::size_t kLargeMessagesBytesMax = std::size_t{8} << 20U;
 struct SharedState {
   const Clock& clock;
   ReadGate gate;
+  DeleteLog deletes{0, clock.Now()};
   Budget queues{kQueuedBytesMax};
   Budget large_messages{kLargeMessagesBytesMax};
 
@@ -51,7 +53,7 @@ struct SharedState {
   std::uint64_t stall_probes = 0;  ///< See upload_watch.h.
   std::string disk_headers{};      ///< Whole lines; see wire::kDiskHeaderPrefix.
   Instant disks_known_until = Instant::min();
-  /// The shards of the damaged writes that the leader has yet to hear of.
+  /// The shards of the damaged writes that the leader has yet to record.
   std::set<ShardId> damaged_shards{};
 
   std::size_t connections = 0;

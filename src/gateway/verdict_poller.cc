@@ -4,11 +4,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ranges>
 #include <utility>
 
 #include "base/log.h"
+#include "base/numbers.h"
 #include "base/os/named_file.h"
 #include "base/os/socket.h"
+#include "base/text/hex.h"
 #include "base/text/lists.h"
 #include "credentials/token.h"
 #include "http/json.h"
@@ -27,7 +30,7 @@ constexpr std::chrono::milliseconds kFirstVerdictTimeout{800};
 constexpr std::chrono::seconds kVerdictTimeout{3};
 /// After a false hint, a hurried round thus reaches the leader before the next hint is followed.
 constexpr std::chrono::seconds kBetweenHints{2};
-/// They must fit into a header. The newest shards are the likeliest to have handoff.
+/// They must fit into a header. The others follow in later requests.
 constexpr std::size_t kDamagedShardsMax = 200;
 constexpr std::size_t kServerListBytesMax = std::size_t{1} << 20U;
 constexpr std::size_t kVerdictBytesMax = std::size_t{8} << 20U;
@@ -75,7 +78,12 @@ void VerdictPoller::FollowHint(const std::string& leader) {
   BeginRound();
 }
 
+void VerdictPoller::ReportDeletes() {
+  if (is_held_ && env_.deletes != nullptr && env_.deletes->sequence() != reported_sequence_) Ask();
+}
+
 void VerdictPoller::BeginRound() {
+  is_held_ = false;
   verdict_id_.clear();
   failure_ = "none of the listed meta servers is the leader";
   const auto text = std::make_shared<Result<std::string>>();
@@ -142,6 +150,10 @@ void VerdictPoller::AskForDownMembers(const std::string& server) {
 void VerdictPoller::Ask() {
   AskForDownMembers(servers_.back());
   const Instant now = env_.clock.Now();
+  // The leader answers such a request at once, so a stream of deletes cannot starve the verdicts.
+  if (env_.deletes != nullptr && env_.deletes->sequence() != reported_sequence_)
+    verdict_id_.clear();
+  is_held_ = !verdict_id_.empty();
   http::ClientRequest request =
       RequestTo(servers_.back(), "node=" + http::Escape(env_.config.TcpAddress()) +
                                      "&start=" + start_ + "&known=" + http::Escape(verdict_id_));
@@ -149,9 +161,15 @@ void VerdictPoller::Ask() {
   if (!verdict_id_.empty()) request.deadline += wire::kReadVerdictHold;
   // A shard that is damaged again during the request must be reported again.
   if (env_.damaged_shards != nullptr) unheard_.merge(std::exchange(*env_.damaged_shards, {}));
-  while (unheard_.size() > kDamagedShardsMax) unheard_.erase(unheard_.begin());
   if (!unheard_.empty()) {
-    request.headers.Add(std::string(wire::kDamagedWritesHeader), FormatList(unheard_, " "));
+    const auto named =
+        unheard_ | std::views::take(kDamagedShardsMax) | std::ranges::to<std::vector>();
+    request.headers.Add(std::string(wire::kDamagedWritesHeader), FormatList(named, " "));
+  }
+  if (env_.deletes != nullptr) {
+    reported_sequence_ = env_.deletes->sequence();
+    request.headers.Add(std::string(wire::kDeletesHeader),
+                        wire::FormatDeleteReport(env_.deletes->Report(now)));
   }
   const auto response = std::make_shared<Result<http::ClientResponse>>();
   const Task then = UnlessSuperseded([this, response, now] { Receive(*response, now); });
@@ -161,7 +179,19 @@ void VerdictPoller::Ask() {
   });
 }
 
+void VerdictPoller::TakeReceipts(const boost::json::object& verdict, Instant asked_at) {
+  for (const ShardId shard : SortedShardsIn(verdict, "recorded-damage")) unheard_.erase(shard);
+  if (env_.deletes == nullptr) return;
+  wire::DeleteGuard guard{ParseUnsigned(http::JsonText(verdict, "guard")).value_or(0)};
+  for (const std::string& name : http::JsonTexts(verdict, "guarded")) {
+    guard.databases.push_back(HexDecode(name).value_or(""));
+  }
+  env_.deletes->NoteAnswer(http::JsonNumber(verdict, "recorded-deletes"), std::move(guard),
+                           asked_at + kVerdictLife);
+}
+
 void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instant asked_at) {
+  is_held_ = false;
   const boost::json::object body = http::ParseJsonObject(response ? response->body : "");
   verdict_id_ = response && response->status == 200 ? http::JsonText(body, "id") : "";
   if (verdict_id_.empty()) {
@@ -178,7 +208,7 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
   }
   leader_ = servers_.back();
   hinted_.clear();
-  unheard_.clear();
+  TakeReceipts(body, asked_at);
   const Instant now = env_.clock.Now();
   // No request lasts this long, so the response has waited while this host was paused.
   if (now > asked_at + wire::kReadVerdictHold + kVerdictTimeout) return BeginRound();

@@ -6,6 +6,7 @@
 // Layer: gateway.
 #pragma once
 
+#include <boost/json/fwd.hpp>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -17,6 +18,7 @@
 #include "base/os/file_system.h"
 #include "base/os/thread.h"
 #include "config/node_config.h"
+#include "gateway/delete_log.h"
 #include "gateway/read_gate.h"
 #include "http/client/client.h"
 
@@ -37,6 +39,7 @@ struct PollerEnvironment {
   std::function<void(const wire::DownMembers&)> on_down_members = nullptr;
   /// The poller takes these, and reports them to the leader. Optional.
   std::set<ShardId>* damaged_shards = nullptr;
+  DeleteLog* deletes = nullptr;  ///< The same.
 };
 
 /// Confined to the loop.
@@ -51,6 +54,9 @@ class VerdictPoller {
   /// often.
   void FollowHint(const std::string& leader);
 
+  /// Call it when a delete may have begun or ended. It then ends a request that the leader holds.
+  void ReportDeletes();
+
  private:
   /// Reads the node's list of meta servers, and then asks them in turn.
   void BeginRound();
@@ -61,6 +67,7 @@ class VerdictPoller {
   /// down. This repeats itself until that server fails, or a verdict arrives.
   void AskForDownMembers(const std::string& server);
   void Receive(const Result<http::ClientResponse>& response, Instant asked_at);
+  void TakeReceipts(const boost::json::object& verdict, Instant asked_at);
   void PauseRound(const std::string& why);
   /// Returns a task that does nothing if another attempt has begun meanwhile.
   [[nodiscard]] Task UnlessSuperseded(Task task);
@@ -74,8 +81,10 @@ class VerdictPoller {
   Instant next_hint_at_ = Instant::min();
   std::string start_;
   std::string verdict_id_;
-  std::set<ShardId> unheard_;  ///< The damaged shards that the present request names.
-  std::string failure_;        ///< The most telling one of this round.
+  std::set<ShardId> unheard_;  ///< The damaged shards, until the leader has recorded them.
+  std::uint64_t reported_sequence_ = 0;  ///< Of the deletes in the last request.
+  bool is_held_ = false;                 ///< The leader may be holding that request.
+  std::string failure_;                  ///< The most telling one of this round.
   std::string logged_failure_;
   std::optional<Instant> wait_end_;
   bool has_compared_lists_ = false;
