@@ -797,6 +797,10 @@ paths:
                   covered: {type: array, items: {type: integer}}
                   down-servers: {type: array, items: {type: string}, description: The HTTP addresses of the servers that are down.}
                   down-data-nodes: {type: array, items: {type: string}, description: The TCP addresses of the data nodes that are down.}
+                  guard: {type: string, description: 'The id of `guarded`, which the gateway names in its next request.'}
+                  guarded: {type: array, items: {type: string}, description: 'The databases in which a DELETE must fail, in hexadecimal.'}
+                  recorded-deletes: {type: integer, description: The last sequence of the header `Almanac-Deletes` that is committed.}
+                  recorded-damage: {type: array, items: {type: integer}, description: The shards of the header `Almanac-Damaged-Writes` that are committed.}
                 additionalProperties: false
         "307": {$ref: "#/components/responses/ToLeader"}
         "400": {$ref: "#/components/responses/Error"}
@@ -1535,6 +1539,68 @@ paths:
                         end: {type: string}
                       additionalProperties: false
                 additionalProperties: false
+  /recompute:
+    get:
+      operationId: showGaps
+      summary: The recorded gaps in the results of continuous queries.
+      x-right: admin
+      responses:
+        <<: *job-errors
+        "200": &result-gaps
+          description: Ranges of whole intervals.
+          headers: *answered
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [gaps, events]
+                properties:
+                  gaps:
+                    type: array
+                    items:
+                      type: object
+                      required: [database, query, start, end, state, runs, reason, needs-force, order]
+                      properties:
+                        database: {type: string}
+                        query: {type: string}
+                        start: {type: string}
+                        end: {type: string, description: Exclusive.}
+                        state: {type: string, enum: [pending, blocked, left-out], description: The leader keeps trying a blocked gap.}
+                        runs: {type: integer, description: About how many statements it takes.}
+                        reason: {type: string, description: 'What it waits for, or why it is left out.'}
+                        needs-force: {type: boolean}
+                        order: {type: integer, description: 0 unless an operator has asked for it.}
+                      additionalProperties: false
+                  events:
+                    type: array
+                    description: The last minute's events that can end a gap without recomputing it.
+                    items:
+                      type: object
+                      required: [id, action, database, object]
+                      properties: {id: {type: integer}, action: {type: string}, database: {type: string}, object: {type: string}}
+                      additionalProperties: false
+                additionalProperties: false
+    post:
+      operationId: recompute
+      summary: Orders the leader to recompute results of continuous queries, or accepts their gaps. It responds with the plan.
+      x-right: admin
+      requestBody:
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              properties:
+                db: {type: string, description: Only the queries of this database.}
+                query: {type: string, description: Only the queries with this name.}
+                start: {type: string, description: 'An RFC 3339 time. Without it, the recorded gaps are meant.'}
+                end: {type: string, description: The default is now.}
+                force: {type: boolean, description: Also what precedes the query or a DELETE.}
+                accept: {type: boolean, description: Ends the recorded gaps without recomputing them.}
+                order: {type: integer, minimum: 1, description: 'Marks the new gaps. While one has it, a repeated request adds none.'}
+                dry-run: *dry-run
+      responses:
+        <<: *job-errors
+        "200": *result-gaps
   /maintenance:
     post:
       operationId: changeMaintenance

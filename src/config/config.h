@@ -80,7 +80,10 @@ struct ShardsConfig {
   /// evidence of a loss. Zero: no verification.
   std::optional<Duration> verify_interval;
   std::uint64_t verify_rate = 16 * 1024 * 1024;  ///< Bytes per second; zero is unlimited.
-  bool auto_repair = false;
+  /// Nothing ("auto"): only the gaps that failures leave are filled. True: verification's findings
+  /// are repaired too.
+  std::optional<bool> auto_repair;
+  bool auto_recompute = true;
   bool auto_refill = true;
   /// Whether the leader reads /debug/vars periodically: on, off, or auto, which follows
   /// verification.
@@ -133,8 +136,9 @@ struct Config {
 
 /// One key of the configuration: where it stands, and how text reaches the value.
 struct ConfigKey {
-  using Target = std::variant<bool*, std::string*, Duration*, std::uint64_t*,
-                              std::vector<std::string>*, std::optional<Duration>*>;
+  using Target =
+      std::variant<bool*, std::string*, Duration*, std::uint64_t*, std::vector<std::string>*,
+                   std::optional<Duration>*, std::optional<bool>*>;
   std::string_view section;  ///< Empty at the top level.
   std::string_view name;
   std::function<Target(Config&)> target;

@@ -70,6 +70,7 @@ std::vector<ConfigKey> MakeKeys() {
       ALMANAC_KEY("shards", "verify-interval", shards.verify_interval),
       ALMANAC_KEY("shards", "verify-rate", shards.verify_rate),
       ALMANAC_KEY("shards", "auto-repair", shards.auto_repair),
+      ALMANAC_KEY("shards", "auto-recompute", shards.auto_recompute),
       ALMANAC_KEY("shards", "auto-refill", shards.auto_refill),
       ALMANAC_KEY("shards", "node-statistics", shards.node_statistics),
       ALMANAC_KEY("shards", "debug-user", shards.debug_user),

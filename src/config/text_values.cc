@@ -64,6 +64,10 @@ struct TextSetter {
     }
     return ParseGoDuration(text).transform([&](Duration value) { *target = value; });
   }
+  Status operator()(std::optional<bool>* target) const {
+    target->reset();
+    return text == "auto" ? Status() : (*this)(&target->emplace());
+  }
   Status operator()(std::uint64_t* target) const {
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *target);
     if (error != std::errc() || end != text.data() + text.size()) {
@@ -104,6 +108,9 @@ struct TomlPrinter {
   std::string operator()(const std::optional<Duration>* value) const {
     return Quoted(*value ? FormatGoDuration(**value) : "auto");
   }
+  std::string operator()(const std::optional<bool>* value) const {
+    return *value ? (*this)(&**value) : Quoted("auto");
+  }
   std::string operator()(const std::uint64_t* value) const { return std::to_string(*value); }
   std::string operator()(const std::vector<std::string>* value) const {
     std::string out = "[";
@@ -113,8 +120,8 @@ struct TomlPrinter {
 };
 
 std::string TypeName(const ConfigKey::Target& target) {
-  static constexpr const char* kNames[] = {"bool",   "string", "duration",
-                                           "uint64", "list",   "duration"};
+  static constexpr const char* kNames[] = {"bool", "string",   "duration", "uint64",
+                                           "list", "duration", "bool"};
   return kNames[target.index()];
 }
 

@@ -53,6 +53,11 @@ struct NodeSetter {
     if (*value == "auto" || value->empty()) return {};
     return ParseGoDuration(*value).transform([&](Duration duration) { *target = duration; });
   }
+  Status operator()(std::optional<bool>* target) const {
+    *target = node.value_exact<bool>();
+    if (*target || node.value_exact<std::string>() == "auto") return {};
+    return WrongType("\"auto\", true or false");
+  }
   Status operator()(std::uint64_t* target) const {
     const auto value = node.value_exact<std::int64_t>();
     if (!value || *value < 0) return WrongType("a whole number of at least 0");

@@ -61,7 +61,7 @@ Status ValidateShards(const ShardsConfig& shards) {
   if (shards.capacity_percent < 1 || shards.capacity_percent > 100) {
     return Fail(ErrorCode::kInvalid, "capacity-percent must be between 1 and 100");
   }
-  if (shards.auto_repair && !shards.verifies()) {
+  if (shards.auto_repair == true && !shards.verifies()) {
     return Fail(ErrorCode::kInvalid, "auto-repair needs verification; verify-interval is 0");
   }
   return {};

@@ -16,7 +16,7 @@ almanac_library(ctl
           restore/abandon.cc restore/unrestored_text.cc restore/review.cc restore/skipped_copies.cc
           command_line/help.cc command_line/times.cc status/advice.cc status/disks.cc status/workload.cc
           commands/access.cc command_line/new_password.cc output/access_tables.cc
-          jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc jobs/give_up_shards.cc
+          jobs/job_client.cc jobs/job_commands.cc jobs/job_steps.cc jobs/job_text.cc jobs/strays.cc jobs/give_up_shards.cc jobs/recompute.cc
           jobs/cancellation.cc jobs/shard_change.cc output/live_line.cc output/progress_report.cc status/command.cc status/screen.cc
           backup/comparison.cc backup/metadata.cc backup/options.cc backup/report.cc backup/run.cc
           backup/accepted_losses.cc backup/disturbed_shards.cc backup/location.cc backup/statistics_access.cc

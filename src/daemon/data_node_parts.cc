@@ -60,6 +60,18 @@ supervisor::Announced AnnouncedAt(const server::AnnouncementTable& table,
           .is_poll_refused = table.Find(server::RefusedPollMark(address).tcp_address).has_value()};
 }
 
+Result<std::uint64_t> SelectInto(const datanode::NodeObserver& nodes,
+                                 const datanode::HandoffProbe& probe, const model::Node& node,
+                                 const std::string& database, const std::string& statement,
+                                 const std::stop_token& stop) {
+  Result<std::uint64_t> written;
+  for (const std::string& address : nodes.HttpAddressesOf({node.tcp_address, node.http_address})) {
+    written = probe.SelectInto(address, database, statement, stop);
+    if (written || written.error().code != ErrorCode::kUnavailable) break;
+  }
+  return written;
+}
+
 datanode::FileHistory HistoryAt(const store::Store& store, const std::string& address,
                                 ShardId shard) {
   const auto cluster = store.view()->cluster;
@@ -113,7 +125,7 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
       witness_(observer_, std::bind_front(HistoryAt, std::cref(env.store))),
       files_(datanode::Client(env.clock, job_dialer_, stop_.get_token()), witness_,
              {env.shards.merge_read_rate, env.shards.merge_write_rate}),
-      verified_files_(rpc_, witness_, {env.shards.verify_rate, 0},
+      verified_files_(rpc_, witness_, {env.shards.verify_rate, env.shards.merge_write_rate},
                       {.shared_bytes = kVerificationMemory}),
       probe_(client_, config.data_use_tls ? "https" : "http", env.clock),
       adopter_({env.store, files_, observer_, env.clock, stop_.get_token()}),
@@ -137,6 +149,7 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
            .is_dns_failing = env.is_dns_failing,
            .send_leader_hint =
                std::bind_front(&datanode::HttpDataNodeProbe::SendLeaderHint, &probe_),
+           .select_into = std::bind_front(SelectInto, std::cref(observer_), std::cref(handoff_)),
            .stop = stop_.get_token()}),
       shards_({.store = env.store,
                .rpc = rpc_,

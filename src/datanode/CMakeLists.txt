@@ -3,7 +3,7 @@
 almanac_library(datanode
   SOURCES backup_response.cc flush_proof.cc node_observer.cc upload_gate.cc upload_interrupter.cc copy_signs.cc marker.cc running_deletes.cc
           client.cc data_node_status.cc diagnosis.cc dialer.cc fan_out.cc handoff.cc held_shards.cc http_address.cc kept_connections.cc page_decoder.cc
-          node_statistics.cc point_encoder.cc queue_positions.cc shard_stream.cc spare_dialer.cc throttle.cc upload.cc witness.cc
+          node_statistics.cc point_encoder.cc query_response.cc queue_positions.cc shard_stream.cc spare_dialer.cc throttle.cc upload.cc witness.cc
   DEPS almanac_wire almanac_http_client almanac_tsm
   PRIVATE_DEPS almanac_http_identify almanac_http_json ZLIB::ZLIB)
 

@@ -14,6 +14,7 @@
 #include "datanode/diagnosis.h"
 #include "datanode/node_statistics.h"
 #include "datanode/page_decoder.h"
+#include "datanode/query_response.h"
 #include "datanode/queue_positions.h"
 
 namespace almanac::datanode {
@@ -22,6 +23,7 @@ namespace {
 /// The status with which a TLS port answers plain HTTP.
 constexpr int kPlainHttpRefused = 400;
 constexpr std::chrono::seconds kQueuePositionsPatience{3};
+constexpr std::chrono::minutes kStatementPatience{30};
 
 std::string UrlOnNode(const std::string& address, bool use_tls, std::string_view target) {
   return std::string(use_tls ? "https://" : "http://") +
@@ -167,6 +169,33 @@ HandoffProbe::Page HandoffProbe::GetDebugVars(const std::string& address, bool u
     response = Fail(ErrorCode::kCorrupt, "the compressed response is truncated");
   }
   return {std::move(response), parser, WhyUnauthorized(access_, use_tls)};
+}
+
+Result<std::uint64_t> HandoffProbe::SelectInto(const std::string& http_address,
+                                               const std::string& database,
+                                               const std::string& statement,
+                                               const std::stop_token& stop) const {
+  if (const Status valid = CheckDataNodeAddress(http_address); !valid) {
+    return std::unexpected(valid.error());
+  }
+  Result<http::ClientResponse> response;
+  for (const bool use_tls : {access_.use_tls, !access_.use_tls}) {
+    http::ClientRequest request;
+    request.method = "POST";
+    request.url = UrlOnNode(http_address, use_tls, "/query");
+    request.headers.Set("Content-Type", "application/x-www-form-urlencoded");
+    request.body = "db=" + http::Escape(database) + "&q=" + http::Escape(statement);
+    request.deadline = clock_.Now() + kStatementPatience;
+    response = Get(std::move(request), use_tls, stop);
+    if (!response && response.error().code != ErrorCode::kUnavailable) break;
+    if (!response || (response->status == kPlainHttpRefused && !response->body.starts_with('{')))
+      continue;
+    if (response->status == 401 || response->status == 403) {
+      return Fail(ErrorCode::kDenied, std::string(WhyUnauthorized(access_, use_tls)));
+    }
+    break;
+  }
+  return response.and_then([](const auto& got) { return ParseWritten(got.status, got.body); });
 }
 
 Result<http::ClientResponse> HandoffProbe::Get(http::ClientRequest request, bool use_tls,

@@ -162,6 +162,13 @@ class HandoffProbe {
                                               const std::stop_token& stop,
                                               Duration patience = kStatisticsPatience) const;
 
+  /// Runs one SELECT INTO as the same user, and returns the number of points that it has written.
+  /// kDenied: the node wants other credentials. kRejected: the statement has failed.
+  [[nodiscard]] Result<std::uint64_t> SelectInto(const std::string& http_address,
+                                                 const std::string& database,
+                                                 const std::string& statement,
+                                                 const std::stop_token& stop) const;
+
  private:
   struct Page;
 

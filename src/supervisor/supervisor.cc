@@ -46,9 +46,16 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
                          ledger_, deletes_, jobs_}),
       disks_(config.auto_refill, {job_store_, census_, ledger_, effects.nodes, effects.disks,
                                   effects.clock, effects.random, effects.stop}),
-      verdicts_(effects.store, census_, effects.clock),
+      verdicts_(effects.store, terms_, census_, effects.clock),
       observer_(effects.store, terms_, census_, effects.background, effects.clock),
-      first_report_(effects.background, effects.clock) {}
+      first_report_(effects.background, effects.clock) {
+  if (!effects.select_into) return;
+  gaps_.emplace(gaps::GapEnvironment{
+      job_store_, effects.clock, effects.random, effects.paced_copies,
+      [this] { return census_.report(); }, std::bind_front(&Census::AbsenceSince, &census_),
+      std::bind_front(&DeleteWatch::FindDeleting, &deletes_), effects.select_into,
+      config.auto_repair != false && WatchesActivity(config), config.auto_recompute});
+}
 
 // A round of the census waits seconds for a silent node. Only a report of the present term is
 // committed, so a leader that waited for that round could die with an absence that it has seen.
@@ -71,6 +78,7 @@ void Supervisor::Tick() {
   deletes_.Tick();
   disks_.Tick();
   verdicts_.Tick();
+  if (gaps_) gaps_->Tick();
   if (const auto term = send_leader_hint_ ? terms_.current() : nullptr) {
     SendLeaderHints(*term, store_, *census_.report(), clock_.Now(), send_leader_hint_);
   }
@@ -80,6 +88,7 @@ void Supervisor::Tick() {
 
 void Supervisor::Stop() {
   terms_.Stop();
+  if (gaps_) gaps_->Stop();
   verdicts_.Stop();
   census_.Stop();
   verifier_.Stop();

@@ -9,6 +9,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "store/leader_term.h"
 #include "supervisor/census/census.h"
 #include "supervisor/disks/return_watch.h"
+#include "supervisor/gaps/gap_mender.h"
 #include "supervisor/gateways/leader_hints.h"
 #include "supervisor/gateways/verdict_desk.h"
 #include "supervisor/jobs/driver/job_driver.h"
@@ -49,7 +51,8 @@ struct SupervisorEffects {
   std::function<std::map<NodeId, Duration>()> find_wrong_clocks = nullptr;
   DnsCheck is_dns_failing = nullptr;
   SendLeaderHint send_leader_hint = nullptr;
-  std::stop_token stop{};  ///< Interrupts the calls to data nodes.
+  gaps::SelectInto select_into = nullptr;  ///< Without it, no gap is recorded or closed.
+  std::stop_token stop{};                  ///< Interrupts the calls to data nodes.
 };
 
 /// Thread-safe.
@@ -91,6 +94,7 @@ class Supervisor {
   Verifier verifier_;
   ReturnWatch disks_;
   VerdictDesk verdicts_;
+  std::optional<gaps::GapMender> gaps_;
   Observer observer_;
   PeriodicTask first_report_;
 };

@@ -11,10 +11,12 @@
 #include "base/os/await.h"
 #include "base/text/quantities.h"
 #include "base/text/shell_word.h"
+#include "ctl/command_line/own_flags.h"
 #include "ctl/jobs/cancellation.h"
 #include "ctl/jobs/give_up_shards.h"
 #include "ctl/jobs/job_steps.h"
 #include "ctl/jobs/job_text.h"
+#include "ctl/jobs/recompute.h"
 #include "ctl/jobs/strays.h"
 #include "ctl/output/progress_report.h"
 #include "ctl/wait.h"
@@ -410,6 +412,22 @@ std::vector<Command> JobCommands() {
         {"dry-run", "", "change nothing", &CommandFlags::dry_run},
         {"y", "", "do not ask for confirmation", &CommandFlags::yes}},
        WithJobClient<RunGiveUpShards>},
+      {"recompute",
+       "",
+       "recompute the gaps of continuous queries, or a range of their results",
+       {{"db", "name", "only the queries of this database", &CommandFlags::database},
+        {"query", "name", "only this continuous query", OwnFlag<&RecomputeFlags::query>},
+        {"start", "time", "from this time on, such as 2027-01-05 or 2h; default: the recorded gaps",
+         OwnFlag<&RecomputeFlags::start>},
+        {"end", "time", "until this time; default: now", OwnFlag<&RecomputeFlags::end>},
+        {"force", "", "also what precedes the query or a DELETE", &CommandFlags::force},
+        {"accept", "", "recompute nothing, and end the gaps and their warnings",
+         OwnFlag<&RecomputeFlags::accept>},
+        {"dry-run", "", "show the plan and change nothing", &CommandFlags::dry_run},
+        {"v", "", "list everything, not only the first 20", &CommandFlags::verbose},
+        {"wait", "duration", "exit 0 only if done by then; default: while it advances",
+         &CommandFlags::wait}},
+       WithJobClient<RunRecompute>},
       {"heal", "[tcpAddr]", "restore missing replicas, or those of one down node", JobFlags(),
        WithJobClient<RunHeal>},
       {"jobs", "[show|pause|resume|cancel <jobID>]", "list shard jobs, or show or control one",

@@ -87,6 +87,10 @@ void TruncateShards(const CallPtr& call);
 void WithTruncationPlan(const CallPtr& call, bool needs_leader,
                         std::function<void(const TruncationPlan&)> use);
 
+// routes_recompute.cc
+void ShowGaps(const CallPtr& call);
+void Recompute(const CallPtr& call);
+
 // routes_plans.cc
 void MoveShard(const CallPtr& call);
 void Rebalance(const CallPtr& call);

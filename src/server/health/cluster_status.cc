@@ -13,6 +13,7 @@
 #include "model/events/event_history.h"
 #include "model/lookups.h"
 #include "server/health/disks.h"
+#include "server/health/gap_reasons.h"
 #include "server/health/node_reasons.h"
 #include "server/health/notes.h"
 #include "server/health/placement_reasons.h"
@@ -254,6 +255,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   AddUnregistered(facts, &status.reasons);
   AddCertificates(facts, &status);
   AddUnsafeQueriers(facts, &status);
+  if (!health.leader_http.empty()) status.reasons.append_range(GapReasons(facts));
   if (!health.leader_http.empty()) AddPlacementReasons(facts, &status);
   std::ranges::stable_sort(status.reasons, std::greater<>(), SeverityOf);
   if (!status.reasons.empty()) status.verdict = SeverityOf(status.reasons.front());

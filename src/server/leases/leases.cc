@@ -9,6 +9,7 @@
 #include "base/planted.h"
 #include "model/apply/rejections.h"
 #include "model/lookups.h"
+#include "supervisor/gaps/run_watch.h"
 
 namespace almanac::server {
 namespace {
@@ -174,6 +175,9 @@ void Leases::AcquireQuerier(NodeId owner, Done done) {
   const QuerierStep step = at ? querier->rule.Ask(*at, owner) : QuerierStep();
   lock.unlock();
   std::string name(model::kContinuousQuerier);
+  if (const auto term = at ? terms_.current() : nullptr) {
+    term->Keep<supervisor::gaps::RunWatch>()->NoteRequest(owner, step.to == owner);
+  }
   // If this entry fails, the record stays, which is safe.
   if (step.forget) store_.ExecuteOwn(*step.forget, [](const Result<store::Executed>& /*done*/) {});
   if (!at || (step.kind == QuerierStep::Kind::kAcquire && step.records.empty())) {

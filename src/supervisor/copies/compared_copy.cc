@@ -89,6 +89,7 @@ Status ComparedCopy::LookUpInFile(const ValueBatch& batch, Values values, const 
         cursor->SkipBefore(value.time).and_then([&] { return cursor->Take(value.time); });
     if (!found) return std::unexpected(found.error());
     if (found->empty()) continue;
+    if (on_found) on_found(value, *found);
     value.file[side_] = number;
     value.is_same[side_] =
         found->is_text() ? found->text() == batch.TextOf(value) : found->bits() == value.bits;

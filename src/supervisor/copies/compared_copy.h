@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -54,6 +55,9 @@ class ComparedCopy {
   /// Searches the unjoined files for the values that have not been found in this copy so far.
   [[nodiscard]] Status SearchUnjoinedFiles(const ValueBatch& batch,
                                            std::span<ValueBatch::Value> values);
+
+  /// If set, it is called when a search finds a value's time in a newer file.
+  std::function<void(const ValueBatch::Value&, const ValueSlice&)> on_found = nullptr;
 
   [[nodiscard]] const KnownFiles& files() const { return files_; }
   /// Returns the number that identifies `file` in cursors and batches, and assigns one if needed.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 #include "base/go/go_time.h"
@@ -61,7 +62,7 @@ FileFilter Widened(const FileFilter& is_needed, Breadth breadth, const KnownFile
 CopyReader::CopyReader(const Operation& operation, std::string node)
     : operation_(operation),
       key_(std::move(node), operation.shard.id),
-      last_(operation.shared.notes.LastScanOf(key_)),
+      last_(operation.files_since ? LastScan() : operation.shared.notes.LastScanOf(key_)),
       streams_(operation, key_.first, last_.files) {
   for (KnownFile& file : last_.files) operation_.task.Attach(file);
 }
@@ -122,6 +123,7 @@ Result<std::optional<KnownFiles>> CopyReader::Walk(SkippedFiles& skipped, const 
   }
   for (const auto& [name, deletions] : walk.lone_deletions()) {
     const auto file = std::ranges::find(skipped.files, name, &KnownFile::name);
+    if (file == skipped.files.end() && operation_.files_since) continue;
     if (file == skipped.files.end()) return std::nullopt;
     file->SetDeletions(deletions);
   }
@@ -229,7 +231,26 @@ Result<datanode::StreamConfirmation> CopyReader::Confirm() {
   return confirmation;
 }
 
+Result<KnownFiles> CopyReader::ScanRecent(std::int64_t since, bool is_whole) {
+  SkippedFiles known;
+  known.since = since;
+  if (!is_whole) known.files = last_.files;
+  for (const KnownFile& file : known.files)
+    known.since = std::max(known.since, file.modified.first - 1);
+  auto walked = Walk(known, nullptr, nullptr);
+  if (!walked) return std::unexpected(walked.error());
+  if (!*walked) return KeepsChanging();
+  KnownFiles files;
+  std::ranges::set_union(**walked, known.files, std::back_inserter(files), {}, &KnownFile::name,
+                         &KnownFile::name);
+  return last_.files = std::move(files);
+}
+
 Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_needed) {
+  if (const std::optional<std::int64_t> since = operation_.files_since) {
+    return ScanRecent(*since, evidence != Evidence::kAny ||
+                                  (is_needed && std::ranges::any_of(last_.files, is_needed)));
+  }
   const Tuning& tuning = operation_.shared.tuning;
   datanode::UploadGate::Lease hold;
   counts_files_first_ = false;

@@ -94,6 +94,9 @@ class CopyReader {
   /// if the files do not add up.
   [[nodiscard]] Result<bool> ScanOnce(Evidence evidence, std::uint64_t threshold,
                                       const FileFilter& is_needed);
+  /// The Scan() for Operation::files_since. Unless `is_whole`, it streams only the files that are
+  /// new since the last one, and keeps the others, although a compaction may have replaced them.
+  [[nodiscard]] Result<KnownFiles> ScanRecent(std::int64_t since, bool is_whole);
   /// Asks the witness about `last_`, unless that still has every file that it has confirmed.
   [[nodiscard]] Result<datanode::StreamConfirmation> Confirm();
   /// Nothing for a small copy, and if the node does not respond in time.

@@ -9,6 +9,7 @@
 #include "supervisor/copies/comparison.h"
 #include "supervisor/copies/copy_reader.h"
 #include "supervisor/copies/file_cursor.h"
+#include "supervisor/copies/fill.h"
 #include "supervisor/copies/index_check.h"
 #include "supervisor/copies/tail.h"
 #include "supervisor/copies/value_writer.h"
@@ -229,6 +230,7 @@ MergeReport FileCopies::Merge(const Pair& pair, const MergeOptions& options, Pro
   const TaskOperation task(shared_, client_.With(std::move(stop)), pair.shard, progress);
   const Operation& operation = task.get();
   if (pair.source == pair.destination) return CheckCopy(operation, pair.source);
+  if (options.fill) return FillGap(operation, pair, *options.fill);
   if (options.may_reopen || options.distrusts_log) return MergeUnowned(operation, pair, options);
   return options.mode == Mode::kTail ? MergeTail(operation, pair, options)
                                      : CompareAndMerge(operation, pair, options);

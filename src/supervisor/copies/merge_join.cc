@@ -58,6 +58,7 @@ Result<bool> MergeJoin::BeginColumn() {
     position_.type = first->name().type;
     position_.time = JoinPosition().time;
   }
+  position_.time = std::max(position_.time, times_.first);
   for (const Side side : kBothSides) {
     reading_ = side;
     for (const auto& cursor : cursors_[side]) {
@@ -128,11 +129,11 @@ Result<bool> MergeJoin::Step() {
   if (surplus_ == Surplus::kSkipped) {
     if (Result<bool> has_more = SkipSurplus(); !has_more || !*has_more) return has_more;
   }
-  std::int64_t last = kLastTime;
+  std::int64_t last = times_.last;
   bool has_values = false;
   for (const Side side : kBothSides) {
     for (const FileCursor* cursor : active_[side]) {
-      if (!cursor->has_values()) continue;
+      if (!cursor->has_values() || cursor->first_time() > times_.last) continue;
       has_values = true;
       last = std::min(last, cursor->step_end());
     }

@@ -41,8 +41,13 @@ class MergeJoin {
     kTaken,    ///< They are also added to the batch.
   };
 
-  MergeJoin(Both<FileCursors> cursors, JoinPosition from, Surplus surplus)
-      : cursors_(std::move(cursors)), position_(std::move(from)), surplus_(surplus) {}
+  /// It ignores the values outside `times`.
+  MergeJoin(Both<FileCursors> cursors, JoinPosition from, Surplus surplus,
+            tsm::TimeRange times = {})
+      : cursors_(std::move(cursors)),
+        position_(std::move(from)),
+        surplus_(surplus),
+        times_(times) {}
 
   /// Adds differences until the batch is full. Returns true once it has reached the end of the
   /// files.
@@ -71,6 +76,7 @@ class MergeJoin {
   Both<FileCursors> cursors_;
   JoinPosition position_;
   const Surplus surplus_;
+  const tsm::TimeRange times_;
   Side reading_ = Side::kSource;
   Both<std::vector<FileCursor*>> active_;
   Both<ValueSlice> slices_;

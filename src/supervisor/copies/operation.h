@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/clock.h"
@@ -83,6 +84,8 @@ struct Operation {
   const ShardIdentity& shard;
   Progress& progress;
   TaskMemory& task;
+  /// If set, scans have only the files that were written since this time, in Unix nanoseconds.
+  std::optional<std::int64_t> files_since{};
 
   [[nodiscard]] datanode::ShardPath path() const {
     return {shard.database, shard.policy, shard.id};

@@ -95,6 +95,20 @@ enum class Mode : std::uint8_t {
   kTail,
 };
 
+/// Limits a merge to a *fill*: it adds the source's values of these times that the destination
+/// lacks, and replaces none but its own. It reads only files that were written since `since`, has
+/// no stream confirmed, and so proves nothing.
+struct FillRange {
+  std::int64_t since = 0;  ///< In Unix nanoseconds, as the other times.
+  std::int64_t until = 0;  ///< Inclusive.
+  /// If set, the fill also takes the minute before the source's newest value up to `until`, but
+  /// nothing before this time.
+  std::optional<std::int64_t> earliest{};
+  /// Runs with the first and the last time of some values, before they are written. If it returns
+  /// a reason, the fill ends with kRetry.
+  std::function<std::string(std::int64_t first, std::int64_t last)> announce = nullptr;
+};
+
 struct MergeOptions {
   Mode mode = Mode::kAddMissing;
   /// The result will justify a deletion, so it rests only on full scans of both copies.
@@ -124,6 +138,7 @@ struct MergeOptions {
   /// From the shard's verdict. If both copies have one of these digests, they are not joined.
   std::span<const model::VerifiedCopy> verified{};
   bool samples_differences = false;  ///< Fills MergeReport::difference_sample.
+  std::optional<FillRange> fill{};   ///< If set, the other options do not apply.
 };
 
 /// The counts are complete only with kDone and kTypeConflict.

@@ -6,6 +6,7 @@
 
 #include "base/planted.h"
 #include "model/conditions/evidence.h"
+#include "model/conditions/gaps.h"
 #include "model/conditions/maintenance.h"
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
@@ -110,7 +111,9 @@ const JudgedCopy* JudgedShard::Find(NodeId node) const {
 }
 
 Judge::Judge(const Evidence& evidence)
-    : evidence_(evidence), claims_(HeldClaims(evidence.cluster, evidence.now)) {
+    : evidence_(evidence),
+      claims_(HeldClaims(evidence.cluster, evidence.now)),
+      filling_(model::GapsOf(evidence.cluster).Filling()) {
   nodes_.reserve(census().nodes.size());
   for (const DataNodeReport& node : census().nodes) {
     nodes_.push_back(DeriveNodeConditions(node));
@@ -377,6 +380,10 @@ void Judge::AddDoubts(JudgedShard* judged) const {
     for (const model::Doubt& doubt : state.doubts) {
       copy.conditions = copy.conditions.With(ConditionsOf(doubt.cause, is_omitted));
       copy.is_damaged = copy.is_damaged || doubt.cause >= model::DoubtCause::kUnopened;
+    }
+    if (!state.doubts.empty() && filling_.contains({shard, copy.id()})) {
+      copy.conditions.Set(kFilling);
+      copy.is_damaged = true;
     }
     if (copy.conditions.Has(kMissing)) copy.conditions.Set(kUnconfirmed, false);
     if (judged->copies.size() == 1) copy.conditions.Set(kWritesMissed, false);

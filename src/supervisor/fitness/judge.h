@@ -125,6 +125,7 @@ class Judge {
   std::vector<Conditions> nodes_;  ///< In the census's order; OfNode() adds the rest.
   std::set<std::pair<NodeId, ShardId>> queued_;
   std::set<std::string> claims_;
+  std::set<std::pair<ShardId, NodeId>> filling_;
   // Computing these requires a pass over the tasks of all jobs, so they are computed on first
   // use.
   mutable std::optional<std::map<NodeId, std::size_t>> shards_to_refill_;

@@ -9,6 +9,7 @@
 
 #include "base/go/go_time.h"
 #include "base/text/lists.h"
+#include "model/conditions/gaps.h"
 #include "model/conditions/maintenance.h"
 #include "model/conditions/observations.h"
 #include "model/events/event_history.h"
@@ -139,6 +140,7 @@ bool HasSameInputs(const CensusReport& a, const CensusReport& b) {
          a.cluster->private_state().observations == b.cluster->private_state().observations &&
          a.cluster->private_state().rules == b.cluster->private_state().rules &&
          a.cluster->private_state().disks == b.cluster->private_state().disks &&
+         model::GapsOf(*a.cluster).Filling() == model::GapsOf(*b.cluster).Filling() &&
          std::ranges::equal(a.nodes, b.nodes, is_same);
 }
 

@@ -86,6 +86,8 @@ constexpr auto kRows = std::to_array<Row>({
      {}},
     {kPointsLost, "points-lost", "has lost the earlier points of its copy", kRunHeal,
      {kReplica, kStandIn, kRead}},
+    {kFilling, "filling", "is getting points that it has missed", "wait until they have arrived",
+     {kReplica, kStandIn, kRead}},
     {kIncomplete, "incomplete", "lacks points", kRunHeal,
      {kReplica, kStandIn}},
     {kBehind, "behind", "lacks the newest points", "wait until they have arrived",
@@ -131,6 +133,15 @@ constexpr auto kVariants = std::to_array<Variant>({
     {kAutoHeal, kGiveUp, {kJustDown}, {}},
     // Only a node's statistics show that its copy has failed to store a write.
     {kSoleBackup, kStandIn, {}, {kQueuesUnknown, kQueuesHidden, kOldDisk, kOtherDisk, kClaimed}},
+    {kFillSource, kSource, {},
+     {kDetached, kCatchingUp, kQueuesHidden, kOtherDisk, kBehind, kJoining, kQueued, kUnloaded,
+      kClaimed}},
+    {kFillTarget, kHeir, {kUnindexed, kConflicting},
+     {kDetached, kWritesFailing, kCatchingUp, kFull, kUnreadable, kOtherDisk, kJoining, kQueued,
+      kUnloaded, kClaimed}},
+    {kRecompute, kReplica, {},
+     {kHung, kOtherDisk, kJoining, kQueued, kHandoffDropped, kWritesMissed, kLogLost, kUnloaded,
+      kClaimed}},
 });
 // clang-format on
 
@@ -140,7 +151,7 @@ constexpr auto kPurposeNames = std::to_array<std::string_view>(
      "stop",        "give-up",       "sole-replica",  "removal-heir",
      "auto-repair", "repair-source", "refill-source", "auto-refill-source",
      "marker",      "service",       "own-stop",      "auto-heal",
-     "sole-backup"});
+     "sole-backup", "fill-source",   "fill-target",   "recompute"});
 
 /// For each purpose, the conditions that make a node or a copy unfit for it.
 constexpr auto kBarsOfPurposes = [] {

@@ -44,6 +44,9 @@ enum class Purpose : std::uint8_t {
   kOwnStop,     ///< kStop, apart from the conditions that keep every node from stopping.
   kAutoHeal,    ///< kGiveUp, where `heal-after` says how long a restart may take.
   kSoleBackup,  ///< kStandIn, for a backup that reads one replica and compares none.
+  kFillSource,  ///< kSource in the fill of a gap, which needs a copy that has all its handoff.
+  kFillTarget,  ///< kHeir in the fill of a gap.
+  kRecompute,   ///< kReplica, for a copy from which stored results are computed.
 };
 
 /// The conditions of a node come first, and also hold for each of its copies. A condition *bars* a
@@ -79,6 +82,7 @@ enum class Condition : std::uint8_t {
   kMissing,
   kOtherDisk,
   kPointsLost,
+  kFilling,
   kIncomplete,
   kBehind,
   kJoining,

@@ -21,6 +21,9 @@ struct ReadVerdict {
   std::vector<ShardId> behind{};   ///< Those of them for which its own copy is unfit.
   std::uint64_t id = 0;            ///< A hash of all lists.
   wire::DownMembers down{};        ///< The desk adds these, which are the same for all nodes.
+  wire::DeleteGuard guard{};
+  std::uint64_t recorded_deletes = 0;  ///< These two are receipts for the request's reports.
+  std::vector<ShardId> recorded_damage{};
 };
 
 using IncomingCopies = std::map<ShardId, std::set<NodeId>>;

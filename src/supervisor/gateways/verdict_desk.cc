@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "model/conditions/doubts.h"
+#include "model/lookups.h"
 #include "supervisor/gateways/down_members.h"
 #include "wire/gateway_protocol.h"
 
@@ -13,6 +15,9 @@ namespace almanac::supervisor {
 void VerdictDesk::Hold(VerdictRequest request) {
   census_.NoteGatewayRequest(request.node, request.start, request.has_long_pool,
                              request.damaged_writes);
+  if (const auto term = terms_.current(); term && request.deletes) {
+    term->Keep<DeleteDesk>()->Note(request.node, *request.deletes, *store_.view()->cluster, clock_);
+  }
   Held other{std::move(request), clock_.Now() + wire::kReadVerdictHold};
   if (const std::lock_guard lock(mutex_); !is_stopped_) std::swap(held_[other.request.node], other);
   if (other.request.done) {
@@ -75,6 +80,26 @@ bool VerdictDesk::CanJudge(const CensusReport& report, NodeId id) const {
   return report.Find(id) != nullptr && report.is_current;
 }
 
+// A gateway repeats each report until it is committed, so an election loses none.
+void VerdictDesk::AddReceipts(const VerdictRequest& request, const DeleteDesk& deletes,
+                              ReadVerdict* verdict) const {
+  if (request.deletes) {
+    verdict->recorded_deletes = deletes.RecordedOf(request.node, request.deletes->process);
+  }
+  const auto cluster = store_.view()->cluster;
+  for (const std::uint64_t number : request.damaged_writes) {
+    const ShardId id(number);
+    const model::ShardView shard = model::FindShard(*cluster, id);
+    const model::CopyState state =
+        model::StateOfCopy(model::ObservationsOf(*cluster).copies, id, request.node);
+    if (!shard || !IsKept(*shard.database, *shard.group) || !shard.owners->Contains(request.node) ||
+        shard.owners->size() < 2 ||
+        FindDoubt(state, model::DoubtCause::kDroppedHandoff) != nullptr) {
+      verdict->recorded_damage.push_back(id);
+    }
+  }
+}
+
 void VerdictDesk::Answer() {
   const auto replica = store_.consensus();
   if (!replica || !replica->leadership().is_serving) return EndAll("this server no longer leads");
@@ -85,7 +110,10 @@ void VerdictDesk::Answer() {
   const auto report = census_.report();
   UpdateVerdicts(*report);
   const auto down = FindDownMembers(*store_.view()->cluster, replica->status(), census_);
-  const std::uint64_t down_hash = HashOfDownMembers(down);
+  const auto term = terms_.current();
+  const auto deletes = term ? term->Keep<DeleteDesk>() : std::make_shared<DeleteDesk>();
+  const wire::DeleteGuard guard = deletes->guard();
+  const std::uint64_t common = HashOfDownMembers(down) + guard.id;
   std::vector<Task> answers;
   lock.lock();
   for (const auto& [id, start] : starts) {
@@ -93,15 +121,18 @@ void VerdictDesk::Answer() {
     if (found == held_.end() || found->second.request.start != start) continue;
     const auto behind = verdicts_.find(id);
     const bool can_judge = CanJudge(*report, id);
-    const std::uint64_t present = down_hash + (behind == verdicts_.end() ? 0 : behind->second.id);
+    const std::uint64_t present = common + (behind == verdicts_.end() ? 0 : behind->second.id);
     const bool has_news = can_judge && found->second.request.known != present;
     if (!has_news && clock_.Now() < found->second.until) continue;
     answers.emplace_back(
-        [&, can_judge, behind, present, done = std::move(found->second.request.done)] {
+        [&, can_judge, behind, present, request = std::move(found->second.request)] {
+          const auto& done = request.done;
           if (!can_judge) return done(Fail(ErrorCode::kUnavailable, "the node is not checked yet"));
           ReadVerdict verdict = behind == verdicts_.end() ? ReadVerdict() : behind->second;
           verdict.id = present;
           verdict.down = down;
+          verdict.guard = guard;
+          AddReceipts(request, *deletes, &verdict);
           done(verdict);
         });
     held_.erase(found);

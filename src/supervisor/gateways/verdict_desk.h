@@ -17,8 +17,10 @@
 #include <vector>
 
 #include "base/os/thread.h"
+#include "store/leader_term.h"
 #include "store/store.h"
 #include "supervisor/census/census.h"
+#include "supervisor/gateways/delete_desk.h"
 #include "supervisor/gateways/read_verdicts.h"
 
 namespace almanac::supervisor {
@@ -31,14 +33,16 @@ struct VerdictRequest {
   std::function<void(const Result<ReadVerdict>&)> done = nullptr;
   bool has_long_pool = false;                   ///< See wire::kLongPoolHeader.
   std::vector<std::uint64_t> damaged_writes{};  ///< See wire::kDamagedWritesHeader.
+  std::optional<wire::DeleteReport> deletes{};
 };
 
 /// Thread-safe. Without requests, it does no work.
 class VerdictDesk {
  public:
   /// The referenced objects must outlive the desk.
-  VerdictDesk(const store::Store& store, Census& census, const Clock& clock)
-      : store_(store), census_(census), clock_(clock) {}
+  VerdictDesk(const store::Store& store, store::TermWatch& terms, Census& census,
+              const Clock& clock)
+      : store_(store), terms_(terms), census_(census), clock_(clock) {}
 
   /// Never blocks. It ends an earlier request for the same node.
   void Hold(VerdictRequest request);
@@ -61,9 +65,12 @@ class VerdictDesk {
   void Answer();
   void UpdateVerdicts(const CensusReport& report);
   [[nodiscard]] bool CanJudge(const CensusReport& report, NodeId id) const;
+  void AddReceipts(const VerdictRequest& request, const DeleteDesk& deletes,
+                   ReadVerdict* verdict) const;
   void EndAll(const std::string& why);
 
   const store::Store& store_;
+  store::TermWatch& terms_;
   Census& census_;
   const Clock& clock_;
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "model/conditions/evidence.h"
+#include "model/conditions/gaps.h"
 #include "model/jobs/copy_records.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
@@ -106,6 +107,18 @@ Status CheckNoConflict(const CensusReport& report, const model::Node& node) {
                   (shards.size() > 1 ? ", and the same for each other shard" : ""));
 }
 
+/// The removal of a running node merges all its points into the other owners, and so needs no fill.
+Status CheckLastMinute(const model::Cluster& cluster, const model::Node& node) {
+  const auto is_offered = [&](const model::CopyGap& gap) {
+    return gap.is_last_minute() && gap.source == node.id;
+  };
+  if (std::ranges::none_of(model::GapsOf(cluster).copies, is_offered)) return {};
+  return Fail(ErrorCode::kPrecondition,
+              node.tcp_address +
+                  " may be the only node with the last points before its previous crash; start it "
+                  "and the other owners, or use -force to give those points up");
+}
+
 /// Appends to `error` the shards that the failed evacuation has already disowned.
 Error WithDisownedShards(Error error, const model::Cluster& cluster,
                          const std::vector<model::ShardTask>& tasks) {
@@ -187,7 +200,7 @@ Status ShardMoves::CheckEvacuation(const model::Node& node, Duration patience, N
   }
   if (Status idle = CheckNoJobUses(*report.cluster, node, holdings.tasks); !idle) return idle;
   // A node that does not respond keeps its files, so the checks that guard deletion do not apply.
-  if (survey->unreachable) return {};
+  if (survey->unreachable) return CheckLastMinute(*report.cluster, node);
   if (Status listed = CheckListsItsPoints(report, node, holdings); !listed) return listed;
   if (Status equal = CheckNoConflict(report, node); !equal) return equal;
   if (!holdings.tasks.empty()) {

@@ -35,7 +35,7 @@ double Fullness(const ReplicaCheck& check) {
 
 std::vector<model::ShardTask> Verifier::DueRepairs(const CensusReport& report) const {
   std::vector<model::ShardTask> tasks;
-  if (!config_.auto_repair) return tasks;
+  if (config_.auto_repair != true) return tasks;
   const auto cluster = env_.store.cluster();
   const auto busy = model::BusyShards(model::JobsOf(*cluster));
   const Instant recently = env_.clock.Now() - tick_ * kTicksBetweenRepairs;

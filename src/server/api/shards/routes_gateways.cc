@@ -9,6 +9,7 @@
 #include <boost/json.hpp>
 
 #include "base/numbers.h"
+#include "base/text/hex.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
 #include "supervisor/gateways/down_members.h"
@@ -24,12 +25,19 @@ void ReplyWithReadVerdict(const CallPtr& call, const std::string& id,
     for (const ShardId shard : shards) out.emplace_back(shard.value());
     return out;
   };
+  boost::json::array guarded;
+  for (const std::string& database : verdict.guard.databases)
+    guarded.emplace_back(HexEncode(database));
   call->Json(boost::json::serialize(
       boost::json::object{{"id", id},
                           {"behind", list(verdict.behind)},
                           {"covered", list(verdict.covered)},
                           {"down-servers", boost::json::value_from(verdict.down.servers)},
-                          {"down-data-nodes", boost::json::value_from(verdict.down.data_nodes)}}));
+                          {"down-data-nodes", boost::json::value_from(verdict.down.data_nodes)},
+                          {"guard", std::to_string(verdict.guard.id)},
+                          {"guarded", std::move(guarded)},
+                          {"recorded-deletes", verdict.recorded_deletes},
+                          {"recorded-damage", list(verdict.recorded_damage)}}));
 }
 
 }  // namespace
@@ -52,6 +60,8 @@ void AwaitReadVerdict(const CallPtr& call) {
   request.has_long_pool = call->request().headers.Get(wire::kLongPoolHeader).has_value();
   request.damaged_writes = wire::ParseHeaderNumbers(
       call->request().headers.Get(wire::kDamagedWritesHeader).value_or(""));
+  request.deletes =
+      wire::ParseDeleteReport(call->request().headers.Get(wire::kDeletesHeader).value_or(""));
   request.done = [call](const Result<supervisor::ReadVerdict>& verdict) {
     if (!verdict) return call->Fail(verdict.error());
     ReplyWithReadVerdict(call, std::to_string(verdict->id), *verdict);

@@ -1,0 +1,67 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the components that record and close gaps work with.
+//
+// Layer: supervisor/gaps. Blocking: for worker threads.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/random.h"
+#include "model/conditions/gaps.h"
+#include "store/leader_term.h"
+#include "supervisor/census/census.h"
+#include "supervisor/copies/shard_copies.h"
+#include "supervisor/gaps/rerun_query.h"
+#include "supervisor/jobs/job_store.h"
+
+namespace almanac::supervisor::gaps {
+
+/// As datanode::HandoffProbe::SelectInto().
+using SelectInto =
+    std::function<Result<std::uint64_t>(const model::Node&, const std::string& database,
+                                        const std::string& statement, const std::stop_token&)>;
+
+/// The referenced objects must outlive the components.
+struct GapEnvironment {
+  JobStore& store;
+  const Clock& clock;
+  Random& random;
+  copies::ShardCopies& copies;  ///< Within verify-rate and merge-write-rate.
+  /// These three are the census's and the delete watch's functions of the same names.
+  std::function<std::shared_ptr<const CensusReport>()> report;
+  std::function<Certainty(const DataNodeReport&)> absence_since;
+  std::function<std::set<std::string>(Instant)> find_deleting;
+  SelectInto select_into;
+  bool fills = true;
+  bool recomputes = true;
+
+  [[nodiscard]] UnixNanos now() const { return clock.WallNow().unix_nanos; }
+  /// Null unless the report is from that term, and current.
+  [[nodiscard]] std::shared_ptr<const CensusReport> ReportOf(const store::LeaderTerm& term) const;
+  /// Returns whether the changes are committed. Large ones take several entries.
+  [[nodiscard]] bool Commit(model::NoteGaps changes) const;
+};
+
+/// Splits a large command. What ends or moves a record comes after what takes its place.
+[[nodiscard]] std::vector<model::NoteGaps> InEntries(model::NoteGaps changes);
+
+/// Parses the queries again only after a change of the databases. Thread-compatible.
+class CatalogCache {
+ public:
+  [[nodiscard]] const QueryCatalog& Of(const model::Cluster& cluster) {
+    if (!catalog_ || !catalog_->IsCurrent(cluster)) catalog_.emplace(cluster);
+    return *catalog_;
+  }
+
+ private:
+  std::optional<QueryCatalog> catalog_;
+};
+
+}  // namespace almanac::supervisor::gaps

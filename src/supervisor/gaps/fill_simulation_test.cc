@@ -1,0 +1,346 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The production recorder, filler, guard and gateways' logs, among modelled nodes. Clients write,
+// overwrite, delete and drop, while hosts crash, gateways restart, queues get lost and leaders
+// change, also in the middle of a fill.
+#include <gtest/gtest.h>
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <ranges>
+
+#include "gateway/delete_log.h"
+#include "model/conditions/doubts.h"
+#include "model/lookups.h"
+#include "supervisor/gaps/filler.h"
+#include "supervisor/gaps/recorder.h"
+#include "supervisor/losses/copy_review.h"
+#include "testing/kits/gap_test_kit.h"
+#include "base/log.h"
+
+namespace almanac::supervisor::gaps {
+namespace {
+
+using Counts = std::map<std::string, int>;
+using Points = std::map<UnixNanos, int>;
+
+struct Host {
+  NodeId id;
+  bool is_up = true;
+  UnixNanos started = 0;
+  UnixNanos heard_at = 0;
+  std::uint64_t gateway_start = 0;
+  std::optional<gateway::DeleteLog> log{};
+  Points points{};
+  Points queued{};  ///< What the other nodes hold for it.
+  model::Absence absence{};
+};
+
+struct PastDelete {
+  UnixNanos time = 0;
+  std::set<UnixNanos> points{};
+  bool was_seen = false;
+  /// The gateways that have reported it, or still can. A report that no leader has committed dies
+  /// with its host, and nothing shows that it has existed.
+  std::set<NodeId> witnesses{};
+};
+
+class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
+ public:
+  FillWorld(std::uint64_t seed, Counts& counts)
+      : GapState(2 + seed % 2), random_(seed), counts_(counts) {
+    for (unsigned id = 1; id <= 2 + seed % 2; ++id) {
+      hosts_.push_back({.id = NodeId(id), .started = now - kHour, .absence = {NodeId(id)}});
+      StartGateway(hosts_.back());
+    }
+  }
+
+  /// With `deletes`, it checks that no deleted point returns. Without, that each lost one does.
+  void Run(bool deletes) {
+    has_deletes_ = deletes;
+    for (int second = 0; second < 900; ++second) {
+      now += kSecond;
+      if (second > 5 && second < 800) Write();
+      if (second > 5 && second < 800) Strike();
+      for (Host& host : hosts_) {
+        if (!host.is_up && (second >= 800 || OneIn(15))) Boot(host);
+      }
+      if (!term_ && OneIn(3)) term_ = std::make_shared<store::LeaderTerm>(Now());
+      Observe();
+      if (const auto term = term_) FillGaps(env_, *term);
+    }
+    for (const auto& [time, owner] : must_arrive_) {
+      EXPECT_TRUE(deletes || hosts_[owner].points.contains(time)) << "lost at " << time - now;
+    }
+  }
+
+ private:
+  bool OneIn(std::uint64_t count) { return random_.Below(count) == 0; }
+  Host& AnyHost() { return hosts_[random_.Below(hosts_.size())]; }
+  [[nodiscard]] bool AreAllUp() const { return std::ranges::all_of(hosts_, &Host::is_up); }
+
+  void StartGateway(Host& host) {
+    host.log.emplace(random_.Next(), Now());
+    ++host.gateway_start;
+  }
+
+  void Write() {
+    const UnixNanos time = OneIn(5) && !hosts_[0].points.empty() && AreAllUp()
+                               ? hosts_[0].points.rbegin()->first
+                               : now;
+    if (!hosts_[0].is_up && !hosts_[1].is_up) return;
+    for (PastDelete& past : deletes_) past.points.erase(time);
+    ++value_;
+    for (Host* owner : {&hosts_[0], &hosts_[1]})
+      (owner->is_up ? owner->points : owner->queued)[time] = value_;
+  }
+
+  void Strike() {
+    Host& host = AnyHost();
+    if (has_deletes_ && host.is_up && OneIn(60)) Delete(host);
+    if (OneIn(100)) Depose();
+    // Without deletes, one fault follows the repair of the last, so that no rule may leave a point.
+    const bool is_calm = AreAllUp() && now > calm_at_ && term_;
+    if (host.is_up && (has_deletes_ || is_calm) && OneIn(40)) Crash(host);
+    if (has_deletes_ && host.is_up && OneIn(200)) {
+      ++counts_["gateway restarts"];
+      StartGateway(host);
+    }
+  }
+
+  void Depose() {
+    if (term_) std::exchange(term_, nullptr)->End();
+  }
+
+  void Delete(Host& asker) {
+    const gateway::Deleted what{OneIn(10) ? "" : "db", 0};
+    bool has_met_repair = false;
+    PastDelete& past = deletes_.emplace_back(now);
+    for (Host& host : hosts_) {
+      if (!host.is_up || &host == &asker) continue;
+      host.log->Begin(what, Now());
+      has_met_repair = has_met_repair || host.log->IsGuarded(what, Now());
+      host.log->End(what, Now());
+      past.was_seen = true;
+      past.witnesses.insert(host.id);
+    }
+    for (Host* owner : {&hosts_[0], &hosts_[1]}) {
+      if (!owner->is_up) continue;
+      past.points.insert_range(std::views::keys(owner->points));
+      // A delete that meets a flush succeeds, and keeps the points.
+      if (owner == &asker || !OneIn(3)) owner->points.clear();
+    }
+    ++counts_[has_met_repair ? "deletes that meet a fill" : !past.was_seen ? "unseen deletes" : AreAllUp() ? "deletes" : "failed deletes"];
+    Pump();
+  }
+
+  void Crash(Host& host) {
+    host.is_up = false;
+    host.absence = {host.id, now + 1};
+    for (PastDelete& past : deletes_) {
+      if (past.time > record().UndeletedSince("db")) past.witnesses.erase(host.id);
+    }
+    const std::size_t at = host.id.value() - 1;
+    if (at < 2 && host.points.contains(now) && OneIn(2)) {
+      hosts_[1 - at].points.erase(now);
+      hosts_[1 - at].queued.erase(now);
+      must_arrive_.emplace(now, 1 - at);
+    }
+  }
+
+  void Boot(Host& host) {
+    if (host.absence.left_at > now) return;
+    host.is_up = true;
+    host.absence.returned_at = host.absence.started = host.started = now;
+    calm_at_ = now + 30 * kSecond;
+    StartGateway(host);
+    if (host.queued.empty() || OneIn(2))
+      return host.points.insert_range(std::exchange(host.queued, {}));
+    for (const auto& [time, value] : std::exchange(host.queued, {}))
+      must_arrive_.emplace(time, host.id.value() - 1);
+    doubts_.push_back(
+        {ShardId(1), host.id, {}, {}, {{model::DoubtCause::kDroppedHandoff, {}, now}}});
+  }
+
+  /// Each gateway sends its report and gets its answer.
+  void Pump() const {
+    if (!term_ || std::exchange(is_pumping_, true)) return;
+    const auto desk = term_->Keep<DeleteDesk>();
+    for (int round = 0; round < 2; ++round) {
+      for (Host& host : hosts_) {
+        if (!host.is_up) continue;
+        const wire::DeleteReport report = host.log->Report(Now());
+        desk->Note(host.id, report, *GapState::cluster, *this);
+        host.log->NoteAnswer(desk->RecordedOf(host.id, report.process), desk->guard(),
+                             Now() + std::chrono::seconds(20));
+      }
+    }
+    is_pumping_ = false;
+  }
+
+  void Observe() {
+    if (term_) {
+      model::NoteCopies noted{std::exchange(doubts_, {})};
+      for (const Host& host : hosts_) noted.absences.push_back(host.absence);
+      Apply(noted);
+    }
+    CensusReport report{GapState::cluster, {}, std::make_shared<const ShardTally>(), Now()};
+    CopyReview review;
+    for (Host& host : hosts_) {
+      report.nodes.push_back(ReportOn(host));
+      review.doubted.push_back({ShardId(1), host.id});
+    }
+    report.review = std::make_shared<const CopyReview>(std::move(review));
+    report.taken_at_wall = WallNow();
+    report.leads_since = term_ ? term_->began_at() : Now();
+    report_ = std::make_shared<const CensusReport>(std::move(report));
+    Pump();
+    recorder_.Update(term_.get());
+  }
+
+  DataNodeReport ReportOn(Host& host) {
+    if (host.is_up) host.heard_at = now;
+    DataNodeReport node;
+    node.node = *model::FindDataNode(GapState::cluster->public_state(), host.id);
+    node.state = host.is_up ? DataNodeState::kUp : DataNodeState::kDown;
+    node.last_contact = {host.heard_at};
+    node.gateway_start = host.gateway_start;
+    const ListedCopy copy{.shard = ShardId(1), .bytes = 1000, .seen_since = {}, .is_hot = true};
+    node.listing =
+        std::make_shared<const ShardListing>(ShardListing{{copy}, 1000, Now(), GapState::cluster});
+    datanode::NodeStatistics statistics;
+    statistics.started = {host.started};
+    if (host.is_up)
+      node.reading = {std::make_shared<const datanode::NodeStatistics>(statistics), Now(),
+                      WallNow()};
+    return node;
+  }
+
+  copies::MergeReport Merge(const copies::Pair& pair, const copies::MergeOptions& options,
+                            copies::Progress& progress, std::stop_token) override {
+    const Host& source = hosts_[pair.source == "d1:8088" ? 0 : 1];
+    Host& target = hosts_[pair.source == "d1:8088" ? 1 : 0];
+    const copies::FillRange range = options.fill.value_or(copies::FillRange());
+    Points lacking(source.points.lower_bound(range.since), source.points.upper_bound(range.until));
+    std::erase_if(lacking, [&](const auto& point) { return target.points.contains(point.first); });
+    copies::MergeReport report{copies::Outcome::kDone};
+    const auto interfere = [&] {
+      if (Host& asker = AnyHost(); has_deletes_ && asker.is_up && OneIn(15)) Delete(asker);
+      if (OneIn(30)) Depose();
+      if (OneIn(2)) recorder_.Update(term_.get());
+    };
+    for (const auto& [time, value] : lacking) {
+      interfere();
+      const std::string why = report.written == 0
+                                  ? range.announce(lacking.begin()->first, lacking.rbegin()->first)
+                                  : "";
+      if (!why.empty() || !progress.why_not_write().empty()) {
+        ++counts_[term_ ? "fills that a delete stops" : "fills that an election stops"];
+        return {.outcome = copies::Outcome::kRetry, .written = report.written};
+      }
+      for (const PastDelete& past : deletes_) {
+        const bool is_excused = past.was_seen ? past.witnesses.empty() : range.earliest.has_value();
+        EXPECT_TRUE(is_excused || !past.points.contains(time)) << "revived at " << time - now;
+      }
+      target.points[time] = value;
+      ++report.written;
+    }
+    if (report.written > 0) ++counts_[range.earliest ? "last minutes" : "filled doubts"];
+    return report;
+  }
+
+  Instant Now() const override {
+    // A fill waits for its guard by reading the clock.
+    if (term_ && !is_pumping_ && term_->Keep<DeleteDesk>()->guard().id != pumped_guard_) {
+      pumped_guard_ = term_->Keep<DeleteDesk>()->guard().id;
+      Pump();
+    }
+    return Instant(Duration(now));
+  }
+  WallTime WallNow() const override { return {now}; }
+  std::shared_ptr<const model::Cluster> cluster() const override { return GapState::cluster; }
+  std::shared_ptr<store::LeaderTerm> term() const override { return term_; }
+  Result<store::Executed> Execute(const model::Command& command) override {
+    if (!term_) return Fail(ErrorCode::kNotLeader, "deposed");
+    Apply(command);
+    return store::Executed();
+  }
+
+  // A fill needs none of the other operations.
+  static std::unexpected<Error> Unused() {
+    ADD_FAILURE() << "a fill only merges";
+    return Fail(ErrorCode::kInternal, "");
+  }
+  using Token = std::stop_token;
+  using Identity = copies::ShardIdentity;
+  Result<bool> KnowsDatabase(const std::string&, const std::string&, Token) override {
+    return Unused();
+  }
+  copies::UploadReport Upload(const copies::Pair&, const copies::UploadOptions&, copies::Progress&,
+                              Token) override {
+    return {.reason = Unused().error().message};
+  }
+  Result<bool> IsUnchanged(const std::string&, const Identity&, const std::string&,
+                           Token) override {
+    return Unused();
+  }
+  copies::IndexReport CheckIndex(const std::string&, const Identity&, copies::IndexMode,
+                                 copies::Progress&, Token) override {
+    return {.reason = Unused().error().message};
+  }
+  Status BeginProbe(const std::string&, const Identity&, Token) override { return Unused(); }
+  Status EndProbe(const std::string&, ShardId, const datanode::HeldShard*) override {
+    return Unused();
+  }
+  Status Remove(const std::string&, ShardId, Token) override { return Unused(); }
+
+  SeededRandom random_;
+  Counts& counts_;
+  mutable std::deque<Host> hosts_;
+  mutable bool is_pumping_ = false;
+  mutable std::uint64_t pumped_guard_ = 0;
+  std::shared_ptr<store::LeaderTerm> term_ =
+      std::make_shared<store::LeaderTerm>(Instant(Duration(now)));
+  std::shared_ptr<const CensusReport> report_;
+  const GapEnvironment env_{*this,
+                            *this,
+                            random_,
+                            *this,
+                            [this] { return report_; },
+                            [](const DataNodeReport&) { return Certainty::kRuledOut; },
+                            [](Instant) { return std::set<std::string>(); },
+                            nullptr};
+  Recorder recorder_{env_};
+  std::vector<model::CopyChange> doubts_;
+  std::vector<PastDelete> deletes_;
+  std::set<std::pair<UnixNanos, std::size_t>> must_arrive_;
+  UnixNanos calm_at_ = 0;
+  bool has_deletes_ = false;
+  int value_ = 0;
+};
+
+void RunFillSeeds(bool deletes, const std::vector<std::string>& reached) {
+  Counts counts;
+  log::SetSink([](log::Level, std::string_view) {}, log::Level::kWarn);
+  for (std::uint64_t seed = 1; seed <= 200 && !::testing::Test::HasFailure(); ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    FillWorld(seed, counts).Run(deletes);
+  }
+  for (const std::string& name : reached) EXPECT_GT(counts[name], 10) << name;
+}
+
+TEST(FillSimulation, BringsBackNoDeletedPoint) {
+  RunFillSeeds(true, {"deletes", "failed deletes", "unseen deletes", "deletes that meet a fill",
+                      "gateway restarts", "fills that a delete stops",
+                      "fills that an election stops", "last minutes", "filled doubts"});
+}
+
+TEST(FillSimulation, DeliversEveryLostPoint) {
+  RunFillSeeds(false, {"fills that an election stops", "last minutes", "filled doubts"});
+}
+
+}  // namespace
+}  // namespace almanac::supervisor::gaps
