@@ -23,7 +23,7 @@ UNRELATED = {
     "the leader's view of a node": "data-node-unresolved data-node-unlisted data-node-unproven handoff-unknown "
                                    "gateway-silent",
     "continuous queries": "continuous-queries-ahead continuous-queries-stopped continuous-queries-unsafe "
-                          "continuous-queries-idle",
+                          "continuous-queries-idle continuous-query-gap",
     "free space, which only gateways report; see free_space_test": "disk-filling disk-too-full",
     "the operator's choices": "maintenance data-node-filling groups-divided pool-idle-time single-replica-inherited",
 }

@@ -1,0 +1,132 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+"""The points that a failure has kept from a replica reach it without an operator, and deleted ones do not."""
+import concurrent.futures
+import dataclasses
+import shutil
+import time
+from pathlib import Path
+
+import gap_kit
+import scenario
+from scenario import data_node, pc
+from status_kit import codes, status, wait_status
+
+
+def now_lines(count, measurement="m"):
+    now = time.time_ns()
+    return [f"{measurement},s={number % 10} v={number}i {now - number}" for number in range(count)]
+
+
+def own_count(node):
+    return sum(key.startswith(b"m,") for key, _, _ in node.read_shard("db", 1))
+
+
+class Fills(gap_kit.GapCase):
+    def lose_queue(self, sender, target, lines, meanwhile=lambda: None):
+        """The target is down while the sender takes the lines, and the sender then loses its queue."""
+        target.kill()
+        for at in range(0, len(lines), 5000):
+            sender.write("db", lines[at:at + 5000])
+        wait_status(self.cluster, "the leader has seen the queue", lambda found: any(
+            node.get("workload", {}).get("handoff_queues") for node in found["data_nodes"]), 60)
+        meanwhile()
+        sender.stop()
+        for queue in Path(sender.root, "hh").glob("[0-9]*"):
+            shutil.rmtree(queue)
+        sender.start()
+        wait_status(self.cluster, "the loss is known", lambda found: "handoff-dropped" in codes(found), 60)
+        target.start()
+
+    def wait_own_count(self, node, count, seconds=60):
+        pc.wait_for(f"{node.name} has {count} points", lambda: own_count(node) == count, seconds, 1)
+
+    def test_a_lost_queue_is_filled_and_the_warning_ends(self):
+        source, target, _ = self.begin(3, settings=dataclasses.replace(gap_kit.SETTINGS, index="tsi1"), uses_tls=True)
+        source.write("db", now_lines(800), consistency="all")
+        self.lose_queue(source, target, now_lines(800))
+        self.cluster.wait_for_count("db", 1600, 60)
+        self.wait_ok()
+        self.assertEqual([event["detail"].split(" from ")[0] for event in self.events("shard.fill")], ["copied 800 values"])
+
+    def test_the_last_write_before_a_reboot_of_all_hosts_reaches_the_other_owner(self):
+        source, target = self.begin(2, servers=3)
+        source.write("db", now_lines(8), consistency="all")
+        with self.off(target):
+            self.cluster.leader().kill()
+            source.write("db", now_lines(8))
+            for process in (source, source.gateway, *self.cluster.nodes):
+                process.kill()
+        self.assertEqual([path for path in Path(source.root, "hh").glob("*/*/*") if path.stat().st_size > 8], [])
+        for process in (*self.cluster.nodes, target, source):
+            process.start(wait=False)
+        self.cluster.wait_for_count("db", 16, 60)
+        self.assertEqual(own_count(target), 16)
+        self.wait_ok()
+
+    def test_points_from_before_a_delete_stay_where_they_are(self):
+        source, target, other = self.begin(3)
+        source.write("db", now_lines(100), consistency="all")
+        source.kill()
+        with self.assertRaisesRegex(data_node.RequestError, "partial success"):
+            other.query("DELETE FROM m", "db")
+        source.start()
+        self.wait_ok()
+        self.assertEqual([(event["database"], "FROM" in event["detail"]) for event in self.events("points.delete")], [("db", False)])
+        self.lose_queue(source, target, now_lines(30))
+        self.wait_own_count(target, 30)
+        wait_status(self.cluster, "the rest is reported", lambda found: "replicas-incomplete" in codes(found), 120)
+        self.assertEqual((own_count(source), own_count(target)), (130, 30))
+
+    def test_points_from_before_the_absence_of_the_source_stay_where_they_are(self):
+        source, target = self.begin(2)
+        source.write("db", now_lines(100), consistency="all")
+        self.cluster.must("maintenance", "start", source.tcp)
+        source.stop()
+        with self.assertRaisesRegex(data_node.RequestError, "partial success"):
+            target.query("DELETE FROM m", "db")
+        source.start()
+        self.cluster.must("maintenance", "end", source.tcp)
+        self.lose_queue(source, target, now_lines(30))
+        pc.wait_for("the fill", lambda: self.events("shard.fill"), 60, 1)
+        self.assertEqual((self.events("points.delete"), own_count(target)), ([], 30))
+
+    def begin_slow_fill(self, servers):
+        source, target, other = self.begin(3, servers, {"merge-write-rate": "1000"})
+        # Its own last minute would race with the doubt's fill, so the sender is no owner.
+        lines = now_lines(20000)
+        self.lose_queue(other, target, lines)
+        pc.wait_for("the fill writes", lambda: own_count(target) > 0, 60, 0.2)
+        return source, target, other, lines
+
+    def test_a_delete_stops_a_fill_and_succeeds_when_it_is_repeated(self):
+        _, target, other, _ = self.begin_slow_fill(1)
+        other.query("CREATE DATABASE unrelated")
+        other.query("DELETE FROM m", "unrelated")
+        with self.assertRaisesRegex(data_node.RequestError, "repeat the statement"):
+            other.query("DELETE FROM m", "db")
+        other.query("DELETE FROM m", "db")
+        self.wait_ok()
+        self.assertEqual([node.count("db") for node in self.cluster.data], [0, 0, 0])
+
+    def test_a_filling_copy_is_not_read_and_an_election_or_an_overwrite_loses_nothing(self):
+        source, target, other, lines = self.begin_slow_fill(3)
+        pc.wait_for("its gateway refuses reads", lambda: target.gateway.metrics()["shards_behind"], 10)
+        self.assertEqual(self.readiness(target), "incomplete")
+        self.assertEqual({other.count("db") for _ in range(20)}, {20000})
+        self.cluster.leader().kill()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(lambda line: source.write("db", line.replace(" v=", " v=-"), consistency="all"), lines[::40]))
+        self.wait_own_count(target, 20000, 120)
+        pc.wait_for("the values are equal", lambda: target.read_shard("db", 1) == source.read_shard("db", 1), 30, 1)
+        wait_status(self.cluster, "only the server is down", lambda found: codes(found) == {"peer-down"}, 120, 1)
+
+    def test_the_setting_turns_it_off(self):
+        source, target = self.begin(2, keys={"auto-repair": "false"})
+        self.lose_queue(source, target, now_lines(30))
+        wait_status(self.cluster, "it is reported", lambda found: "replicas-incomplete" in codes(found), 120)
+        self.assertEqual((own_count(target), status(self.cluster)["verdict"]), (0, "warning"))
+
+
+if __name__ == "__main__":
+    scenario.main()
