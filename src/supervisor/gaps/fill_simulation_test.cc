@@ -9,9 +9,10 @@
 #include <deque>
 #include <map>
 #include <optional>
-#include <string>
 #include <ranges>
+#include <string>
 
+#include "base/log.h"
 #include "gateway/delete_log.h"
 #include "model/conditions/doubts.h"
 #include "model/lookups.h"
@@ -19,7 +20,6 @@
 #include "supervisor/gaps/recorder.h"
 #include "supervisor/losses/copy_review.h"
 #include "testing/kits/gap_test_kit.h"
-#include "base/log.h"
 
 namespace almanac::supervisor::gaps {
 namespace {
@@ -133,7 +133,10 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
       // A delete that meets a flush succeeds, and keeps the points.
       if (owner == &asker || !OneIn(3)) owner->points.clear();
     }
-    ++counts_[has_met_repair ? "deletes that meet a fill" : !past.was_seen ? "unseen deletes" : AreAllUp() ? "deletes" : "failed deletes"];
+    ++counts_[has_met_repair   ? "deletes that meet a fill"
+              : !past.was_seen ? "unseen deletes"
+              : AreAllUp()     ? "deletes"
+                               : "failed deletes"];
     Pump();
   }
 
