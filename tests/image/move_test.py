@@ -116,7 +116,7 @@ class Move(kit.SiteTest):
                          + wait.commands)
         comparison.commands = f"{{ {comparison.commands}}} <<<grafana:{PASSWORDS['grafana']}"
         example, recomputation = shell_blocks.extract(page, "Agents with one output")
-        example.commands += f"db=switching interval={INTERVAL} switched=$now statement='{SUMS}'"
+        example.commands += "switched=$now"
         at = blocks.index(comparison)
         return [*blocks[:at], example, recomputation, *blocks[at:]], at + 2
 
