@@ -29,14 +29,14 @@ systemctl restart influxdb
 curl -fsS --retry 8 --retry-connrefused localhost:8086/ping"""
 DATABASES = ("telegraf", "switching", "mirror", "idle")
 INTERVAL, SPAN = 10, 30
-SUMS = "SELECT sum(v) INTO long.sums FROM cpu WHERE RANGE GROUP BY time(10s), host fill(0)"
+SUMS = "SELECT sum(v) INTO long.sums FROM cpu GROUP BY time(10s), host fill(0)"
 SCHEMA = (f"CREATE USER admin WITH PASSWORD '{PASSWORDS['admin']}' WITH ALL PRIVILEGES",
           *(f"CREATE USER {name} WITH PASSWORD '{PASSWORDS[name]}'" for name in ("telegraf", "grafana")),
           *(statement for name in DATABASES for statement in (
               f"CREATE DATABASE {name}", f"GRANT WRITE ON {name} TO telegraf", f"GRANT READ ON {name} TO grafana")),
           *(statement for name in ("telegraf", "switching", "mirror") for statement in (
               f"CREATE RETENTION POLICY long ON {name} DURATION INF REPLICATION 1",
-              f"CREATE CONTINUOUS QUERY sums ON {name} BEGIN {SUMS.replace('WHERE RANGE ', '')} END")),
+              f"CREATE CONTINUOUS QUERY sums ON {name} BEGIN {SUMS} END")),
           "CREATE CONTINUOUS QUERY resampled ON telegraf RESAMPLE EVERY 5s FOR 20s BEGIN "
           "SELECT count(v) INTO long.resampled FROM cpu GROUP BY time(10s), host fill(0) END")
 #: The oldest points are beyond the 90 days that the playbook's database keeps.
@@ -116,7 +116,7 @@ class Move(kit.SiteTest):
                          + wait.commands)
         comparison.commands = f"{{ {comparison.commands}}} <<<grafana:{PASSWORDS['grafana']}"
         example, recomputation = shell_blocks.extract(page, "Agents with one output")
-        example.commands += "switched=$now"
+        example.commands += "db=switching switched=$now"
         at = blocks.index(comparison)
         return [*blocks[:at], example, recomputation, *blocks[at:]], at + 2
 
