@@ -15,26 +15,24 @@ namespace almanac::gateway {
 namespace {
 
 using wire::data_node::AppendBigEndian;
+using wire::data_node::kGoTimeBytes;
+using wire::data_node::kYearOneToEpochSeconds;
 
 constexpr std::size_t kPointLengthBytes = 4;
 /// A cut in a larger write nearly always breaks the lengths of its points, so it is never sent.
 constexpr std::size_t kSmallWriteBytesMax = 4096;
 constexpr std::size_t kVarintBytesMax = 10;
-/// Go's binary form: a version, seconds since the year 1, nanoseconds, and the zone. Version 2 has
-/// one more byte for the zone.
-constexpr std::size_t kShortTimeBytes = 15;
 
 bool IsNodeTime(std::string_view text) {
   constexpr std::int64_t kSecond = 1'000'000'000;
-  constexpr std::uint64_t kYearOneToEpoch = 62'135'596'800;
   using Time = std::pair<std::int64_t, std::int64_t>;
   using Limits = std::numeric_limits<std::int64_t>;
   // The node reserves the two lowest times and the highest one.
   constexpr Time kFirst{Limits::min() / kSecond - 1, Limits::min() % kSecond + kSecond + 2};
   constexpr Time kLast{Limits::max() / kSecond, Limits::max() % kSecond - 1};
-  const Time time{BigEndianNumber(text.substr(1, 8)) - kYearOneToEpoch,
+  const Time time{BigEndianNumber(text.substr(1, 8)) - std::uint64_t{kYearOneToEpochSeconds},
                   BigEndianNumber(text.substr(9, 4))};
-  return text.front() == (text.size() == kShortTimeBytes ? 1 : 2) && time.second < kSecond &&
+  return text.front() == (text.size() == kGoTimeBytes ? 1 : 2) && time.second < kSecond &&
          time >= kFirst && time <= kLast;
 }
 
@@ -150,7 +148,7 @@ void WriteCheck::EndPart(std::string_view text) {
     return Expect(Part::kTag);
   }
   if (field_ != 2 || number > record_left_) return Expect(Part::kTag, 0, number);
-  is_damaged_ = number <= 2 * kPointLengthBytes + kShortTimeBytes;
+  is_damaged_ = number <= 2 * kPointLengthBytes + kGoTimeBytes;
   point_left_ = number - kPointLengthBytes;
   Expect(Part::kKeyLength, kPointLengthBytes);
 }
@@ -167,7 +165,7 @@ void WriteCheck::EndPointPart(std::string_view text) {
     return Expect(Part::kFieldsLength, kPointLengthBytes, length);
   }
   const std::uint64_t time_bytes = point_left_ - length;
-  is_damaged_ = length == 0 || (time_bytes != kShortTimeBytes && time_bytes != kShortTimeBytes + 1);
+  is_damaged_ = length == 0 || (time_bytes != kGoTimeBytes && time_bytes != kGoTimeBytes + 1);
   Expect(Part::kTime, time_bytes, length);
 }
 

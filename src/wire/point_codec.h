@@ -7,10 +7,16 @@
 // with datanode::PointEncoder.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
 namespace almanac::wire::data_node {
+
+/// Go's binary form of a time: a version, seconds since the year 1, nanoseconds, and the zone.
+/// Version 2 has one more byte for the zone.
+inline constexpr std::size_t kGoTimeBytes = 15;
+inline constexpr std::int64_t kYearOneToEpochSeconds = 62'135'596'800;
 
 /// The three parts of a line of line protocol.
 struct Point {

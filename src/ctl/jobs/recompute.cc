@@ -181,9 +181,12 @@ CommandResult RunRecompute(JobClient& client, const CommandFlags& flags, const A
   }
   const JsonReply plan = client.Post("/recompute", std::move(form));
   if (!plan) return std::unexpected(plan.error());
-  invocation.SetAnswer(boost::json::serialize(
-      boost::json::object{{"gaps", boost::json::value_from(http::JsonObjects(*plan, "gaps"))}}));
-  const Gaps gaps = http::JsonObjects(*plan, "gaps");
+  Gaps gaps = http::JsonObjects(*plan, "gaps");
+  const auto set_answer = [&] {
+    invocation.SetAnswer(
+        boost::json::serialize(boost::json::object{{"gaps", boost::json::value_from(gaps)}}));
+  };
+  set_answer();
   if (gaps.empty()) {
     invocation.out()
         << (own.start.empty() || own.accept
@@ -203,7 +206,12 @@ CommandResult RunRecompute(JobClient& client, const CommandFlags& flags, const A
     if (CommandResult done = OrderWatch(client, order, *plan).Await(flags); !done) return done;
     invocation.out() << "Recomputed " << FormatCount(count, "range") << "\n";
   }
-  return FailForLeftOut(gaps);
+  CommandResult result = FailForLeftOut(gaps);
+  for (boost::json::object& gap : gaps) {
+    if (IsPendingGap(gap)) gap["state"] = "recomputed";
+  }
+  set_answer();
+  return result;
 }
 
 }  // namespace almanac::ctl

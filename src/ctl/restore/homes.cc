@@ -174,7 +174,7 @@ void RestorePlacementPlanner::WarnOfNewSplits(const backup::SavedBackup& saved,
   review->warnings.push_back(
       "the rule spread will split " + NameList("database", names, kSplitNamedMax) + " over " +
       FormatCount(target.nodes.size(), "data node") +
-      ", so that some queries return nothing at random; run " +
+      ", so that without gateways some queries return nothing at random; run " +
       (has_stored_rule ? "" : "`placement together` before the restore, or ") +
       "`placement together -db NAME` and `rebalance` afterwards");
 }
@@ -201,11 +201,11 @@ CommandResult RestorePlacementPlanner::ChooseRules(const backup::RestoreSelectio
     if (saved.rule != model::PlacementRule::kTogether || target.rules.IsTogether(name) ||
         !WouldSpreadingSplit(*database, target))
       continue;
-    review->warnings.push_back(
-        "the backup kept database " + name +
-        " together, but this cluster has the rule spread for it, "
-        "so it is split, and some queries return nothing at random; to gather it afterwards, run "
-        "`placement together -db NAME`, then `rebalance`");
+    review->warnings.push_back("the backup kept database " + name +
+                               " together, but this cluster has the rule spread for it, "
+                               "so it is split, and without gateways some queries return nothing "
+                               "at random; to gather it afterwards, run "
+                               "`placement together -db NAME`, then `rebalance`");
   }
   return {};
 }
@@ -238,7 +238,8 @@ CommandResult RestorePlacementPlanner::Choose(const backup::SavedBackup& saved,
     review->warnings.push_back(
         "too few data nodes have room for all of database " + database.name + " (" +
         FormatBytes(database.bytes) +
-        "), so it gets the rule spread and is split, and some queries return nothing at random; "
+        "), so it gets the rule spread and is split, and without gateways some queries return "
+        "nothing at random; "
         "when there is room, run `placement together -db NAME`, then `rebalance`");
   }
   return {};

@@ -49,6 +49,8 @@ struct NodeTimes {
   /// Not 0 if it has left outside maintenance, and may have restarted: the `left_at` of that time.
   std::int64_t stopped_at = 0;
   std::vector<Separation> separations{};
+  /// The end of its absence before `stopped_at`, in which it may have missed a DELETE.
+  std::int64_t present_since = 0;
 
   friend bool operator==(const NodeTimes&, const NodeTimes&) = default;
 };
@@ -72,6 +74,7 @@ struct CopyGap {
   std::int64_t since = 0;
   LogIndex doubt{};  ///< The entry that opened the target's newest doubt.
   CopyGapStage stage = CopyGapStage::kOpen;
+  std::int64_t present_since = 0;  ///< Of the source of a last minute; see NodeTimes.
 
   [[nodiscard]] bool is_last_minute() const { return until != 0; }
 

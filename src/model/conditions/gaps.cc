@@ -65,12 +65,12 @@ Digest StateDigest(const Gaps& gaps) {
   for (const NodeTimes& it : gaps.nodes) {
     AddNumbers(out, it.node.value(), it.gateway, it.watched_since, it.silent_since, it.started,
                it.alive_at, it.failed_runs, it.left_at, it.returned_at, it.owed_since,
-               it.settled_at, it.stopped_at, it.separations.size());
+               it.settled_at, it.stopped_at, it.present_since, it.separations.size());
     for (const Separation& each : it.separations) AddNumbers(out, each.other.value(), each.time);
   }
   for (const CopyGap& it : gaps.copies) {
     AddNumbers(out, it.shard.value(), it.source.value(), it.target.value(), it.until, it.since,
-               it.doubt.value(), it.stage);
+               it.doubt.value(), it.stage, it.present_since);
   }
   for (const KnownQuery& it : gaps.queries) {
     AddNumbers(out.Add(it.database).Add(it.name), it.text, it.since);

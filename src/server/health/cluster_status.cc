@@ -152,7 +152,8 @@ void AddUnsafeQueriers(const ClusterFacts& facts, ClusterStatus* status) {
          .text = "data node " + holder->node.tcp_address +
                  " has run the continuous queries with a clock that was ahead, and no other node "
                  "can take them over",
-         .advice = "correct its clock, restart it, and then recompute the results since " +
+         .advice = "correct its clock, restart it, and then run `influxd-ctl recompute` for the "
+                   "results since " +
                    FormatGoTime(ahead->since)});
   }
   if (nodes.empty()) return;

@@ -102,6 +102,15 @@ std::optional<HealthReason> NodeDiskReason(const ClusterFacts& facts, const Memb
   return reason;
 }
 
+bool IsServerDown(const HealthFacts& health, const std::string& raft_address) {
+  const auto member = std::ranges::find(health.members, raft_address, &MemberFact::raft_address);
+  if (member == health.members.end() || !health.raft) return false;
+  return member->is_up == false ||
+         std::ranges::any_of(health.raft->peers, [&](const consensus::PeerProgress& peer) {
+           return peer.id == member->id && !peer.is_active;
+         });
+}
+
 }  // namespace
 
 std::vector<MemberDisk> DisksOfMembers(const ClusterFacts& facts) {
@@ -122,10 +131,13 @@ std::vector<MemberDisk> DisksOfMembers(const ClusterFacts& facts) {
   }
   for (const model::Node& server : facts.cluster->public_state().meta_nodes->nodes) {
     const auto heard = facts.announced.find(server.tcp_address);
-    disks.push_back({server.http_address,
-                     NodeId(),
-                     {"meta"},
-                     heard == facts.announced.end() ? std::nullopt : heard->second.disk});
+    disks.push_back(
+        {server.http_address,
+         NodeId(),
+         {"meta"},
+         heard == facts.announced.end() || IsServerDown(facts.health, server.tcp_address)
+             ? std::nullopt
+             : heard->second.disk});
   }
   return disks;
 }

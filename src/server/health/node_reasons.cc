@@ -28,6 +28,10 @@
 namespace almanac::server {
 namespace {
 
+constexpr const char* kCompareOrMerge =
+    "wait until verification has compared the replicas, or merge them now; first repeat any DELETE "
+    "that has failed, or its points come back";
+
 using enum supervisor::fitness::Condition;
 
 /// How long a listing or statistics count as proof that a node works: three census periods.
@@ -186,7 +190,7 @@ void AddLostLog(const supervisor::fitness::Judge& judge, const supervisor::DataN
            {.code = "data-node-log-lost",
             .text = DataNodeName(node) + " has lost its wal-dir, and may lack recent writes to " +
                     FormatCount(count, "shard"),
-            .advice = "wait until verification has compared the replicas, or merge them now",
+            .advice = kCompareOrMerge,
             .commands = {"influxd-ctl heal"}});
 }
 
@@ -216,8 +220,7 @@ void AddMissedWrites(const supervisor::fitness::Judge& judge,
            {.code = "data-node-writes-missed",
             .text = DataNodeName(node) + " has missed or lost writes, and may lack points of " +
                     supervisor::NameShards(shards),
-            .advice = "wait until verification has compared the replicas, or merge them now; first "
-                      "repeat any DELETE that has failed, or its points come back",
+            .advice = kCompareOrMerge,
             .commands = {"influxd-ctl heal"}});
 }
 
@@ -358,7 +361,8 @@ void AddDroppedHandoff(const supervisor::fitness::Judge& judge, std::vector<Heal
            "a handoff queue has dropped writes to " + supervisor::NameShards(shards) +
            ", or has ended without proof of its delivery, so a replica may lack points" +
            (senders.empty() ? "" : "; the queues are on " + AbridgeList(senders, kNodeReasonsMax)),
-       .advice = "once every owner takes writes again, merge the replicas; this also "
+       .advice = "if this warning stays after every owner takes writes again, merge the replicas; "
+                 "this also "
                  "brings back points whose deletion one replica missed"});
   for (std::size_t i = 0; i < std::min(shards.size(), kNodeReasonsMax); ++i) {
     out->back().commands.push_back("influxd-ctl entropy repair " +

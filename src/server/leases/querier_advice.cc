@@ -68,7 +68,7 @@ std::string FormatGapStart(WallTime start) {
 
 std::string DescribeGap(WallTime start) {
   return "a gap in their results from " + FormatGapStart(start) +
-         " until the next run on any node (see docs/maintenance.md#recompute-a-gap)";
+         " until the next run on any node (see docs/continuous_queries.md#gaps)";
 }
 
 RestartAdvice AdviseRestart(const supervisor::fitness::Judge& judge,

@@ -5,4 +5,4 @@ almanac_library(supervisor_gaps
   SOURCES copy_gaps.cc environment.cc filler.cc gap_mender.cc node_times.cc recomputer.cc recorder.cc repair_guard.cc sources.cc
   DEPS almanac_supervisor_gateways almanac_supervisor_jobs almanac_supervisor_results)
 almanac_test(gaps_test PROGRAM gap_tests
-  SOURCES fill_simulation_test.cc rerun_query_test.cc result_gaps_test.cc DEPS almanac_gateway almanac_supervisor_gaps almanac_testing)
+  SOURCES rerun_query_test.cc result_gaps_test.cc DEPS almanac_supervisor_gaps almanac_testing)

@@ -139,7 +139,12 @@ void AddLastMinutes(const model::Cluster& cluster, const CensusReport& report,
          by_start | std::views::take(2) | std::views::values | std::views::join) {
       const model::ShardView shard = model::FindShard(cluster, id);
       for (const model::ShardOwner& owner : *shard.owners) {
-        const CopyGap gap{id, stop.node, owner.node_id, stop.time.until, stop.time.from - kMinute};
+        const CopyGap gap{.shard = id,
+                          .source = stop.node,
+                          .target = owner.node_id,
+                          .until = stop.time.until,
+                          .since = stop.time.from - kMinute,
+                          .present_since = stop.present_since};
         if (gap.source != gap.target && StillApplies(cluster, gap) &&
             shard.group->end_time > EarliestFilled(cluster, gap)) {
           changes->copies.push_back(gap);
@@ -155,7 +160,7 @@ UnixNanos EarliestFilled(const model::Cluster& cluster, const CopyGap& gap) {
   for (const model::Separation& each : record.TimesOf(gap.source).separations) {
     if (each.other == gap.target && !gap.is_last_minute()) last = std::max(last, each.time);
   }
-  return ClampedSum(last, 1);
+  return ClampedSum(std::max(last, gap.present_since), 1);
 }
 
 std::string WhyNotFill(const fitness::Judge& judge, const CopyGap& gap) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "datanode/fixed_texts.h"
 #include "model/conditions/maintenance.h"
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
@@ -58,8 +59,15 @@ class NodeReviewer {
              other.watched_since <= since && !absence.is_away() && absence.returned_at <= since;
     };
     if (record_.DeletedAt("") != 0 && std::ranges::count_if(record_.nodes, has_watched) < 2) {
-      out_.changes.deletions.push_back({"", now_});
+      NoteUnseenDelete();
     }
+  }
+
+  /// In a cluster without users' databases, there was nothing to delete.
+  void NoteUnseenDelete() {
+    const bool has_monitor = model::FindDatabase(cluster_, kMonitorDatabaseName) != nullptr;
+    const bool is_empty = cluster_.public_state().databases.size() == (has_monitor ? 1U : 0U);
+    out_.changes.deletions.push_back({"", is_empty ? 1 : now_});
   }
 
   /// Returns false while it is not known which gateway stands before the node's present process.
@@ -91,8 +99,7 @@ class NodeReviewer {
                       const LastHeard& last, model::NodeTimes& times) {
     if (times.gateway == 0) {
       const auto is_watched = [](const model::NodeTimes& other) { return other.gateway != 0; };
-      if (std::ranges::count_if(record_.nodes, is_watched) < 2)
-        out_.changes.deletions.push_back({"", now_});
+      if (std::ranges::count_if(record_.nodes, is_watched) < 2) NoteUnseenDelete();
       if (times.silent_since != 0 && times.silent_since < account.started)
         NoteBlind(times.node, times.silent_since);
     } else if (times.silent_since != 0) {
@@ -115,11 +122,16 @@ class NodeReviewer {
     const model::Absence absence = noted_.AbsenceOf(times.node);
     // An absence from before the record began is no news.
     const bool is_old = times.left_at == 0 && times.started == 0 && !absence.is_away();
+    const UnixNanos present_since =
+        times.left_at != 0 && times.returned_at == 0 ? absence.left_at : times.returned_at;
     if (absence.left_at != 0 && std::exchange(times.left_at, absence.left_at) != absence.left_at) {
       if (times.owed_since == 0 || times.settled_at != 0) times.owed_since = absence.left_at;
       times.settled_at = 0;
       if (!is_old && !model::IsInMaintenance(cluster_, times.node, {now_})) {
-        if (times.stopped_at == 0) times.stopped_at = absence.left_at;
+        if (times.stopped_at == 0) {
+          times.stopped_at = absence.left_at;
+          times.present_since = present_since;
+        }
         out_.shaken.insert(times.node);
       }
     }
@@ -159,8 +171,9 @@ class NodeReviewer {
         const UnixNanos until = std::min(times.stopped_at + kMinute, started);
         const UnixNanos alive = std::max(
             {times.started, times.alive_at, last.Before(std::min(times.stopped_at, started))});
-        out_.stops.push_back(
-            {times.node, {std::min(alive == 0 ? times.stopped_at : alive, until), until}});
+        out_.stops.push_back({times.node,
+                              {std::min(alive == 0 ? times.stopped_at : alive, until), until},
+                              times.present_since});
       }
       times.failed_runs = times.started == 0 ? reading->failed_runs : 0;
       times.started = started;

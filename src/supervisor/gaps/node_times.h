@@ -40,6 +40,7 @@ struct LastHeard {
 struct UnplannedStop {
   NodeId node{};
   Range time{};
+  UnixNanos present_since = 0;  ///< As in model::NodeTimes.
 };
 
 struct NodeReview {

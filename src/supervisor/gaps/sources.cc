@@ -18,6 +18,10 @@ using fitness::JudgedCopy;
 using fitness::JudgedShard;
 using fitness::Purpose;
 
+constexpr const char* kNoNodeReady = "no data node is ready";
+constexpr const char* kNoSoleReader =
+    "no ready data node owns all of its source; add gateways, or keep the database together";
+
 void AddShardsIn(const fitness::Judge& judge, const model::RetentionPolicy* policy, Range times,
                  std::vector<JudgedShard>* shards) {
   if (policy == nullptr) return;
@@ -64,8 +68,10 @@ std::expected<NodeId, std::string> FindFitNode(const fitness::Judge& judge, cons
     AddShardsIn(judge, policy, {ClampedSum(points.from, -query.reach.look_back), points.until},
                 &shards);
   }
-  std::string why = "no data node is ready";
+  std::string why = kNoNodeReady;
   std::optional<NodeId> best;
+  // A bare node's reply can vanish, and fill() would then overwrite a right result.
+  const bool can_ask_others = judge.census().NodesWithoutGateway().empty();
   for (const DataNodeReport& node : judge.census().nodes) {
     const NodeId id = node.node.id;
     const fitness::Conditions is = judge.OfNode(id);
@@ -73,6 +79,10 @@ std::expected<NodeId, std::string> FindFitNode(const fitness::Judge& judge, cons
         is.HasAny({Condition::kMaintenance, Condition::kWrongClock}))
       continue;
     const bool reads_all = std::ranges::all_of(shards, [&](const JudgedShard& shard) {
+      if (!can_ask_others && shard.Find(id) == nullptr) {
+        if (why == kNoNodeReady) why = kNoSoleReader;
+        return false;
+      }
       const JudgedCopy* unfit = FindUnfitRead(shard, id);
       if (unfit != nullptr) {
         why = "shard " + std::to_string(shard.id.value()) + ": " +

@@ -10,6 +10,7 @@
 #include "base/numbers.h"
 #include "base/planted.h"
 #include "model/conditions/evidence.h"
+#include "model/conditions/gaps.h"
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
 #include "supervisor/census/job_history.h"
@@ -172,7 +173,11 @@ class CatchUpWatch::Review {
 
   /// No server may have been running while the node restarted.
   [[nodiscard]] bool IsUnseenRestart(std::int64_t started) const {
-    if (started == 0 || IsStartRecorded(cluster_, id_, started)) return false;
+    if (started == 0 || record_.started == started) return false;
+    // A node that has just joined has no disk marker yet.
+    const std::int64_t watched = model::GapsOf(cluster_).TimesOf(id_).started;
+    if (!account_.has_seen_return && watched != 0 && watched != started) return true;
+    if (IsStartRecorded(cluster_, id_, started)) return false;
     if (account_.has_seen_return) return record_.started != 0 && record_.started != started;
     return HasRecordedStart();
   }

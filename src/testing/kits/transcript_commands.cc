@@ -323,9 +323,6 @@ void Read(Line& l, NoteFiles& c) {
     for (const std::string& id : l.Texts(key)) shards->emplace_back(ParseNumber(id));
   }
 }
-/// Changes one copy. in=INDEX is the entry that opened the doubt to close. With epoch=, the line
-/// describes a NoteFiles too.
-/// With absent=NODE, it instead records an absence, with a debt for each sender=NODE.
 void Read(Line& l, NoteGaps& c) {
   for (const std::string& name : l.Texts("deleted")) c.deletions.push_back({name, l.Time("time")});
   if (const auto stage = l.MaybeNumber("stage")) {
@@ -333,6 +330,9 @@ void Read(Line& l, NoteGaps& c) {
                          l.Time("until"), static_cast<ResultGapStage>(*stage)});
   }
 }
+/// Changes one copy. in=INDEX is the entry that opened the doubt to close. With epoch=, the line
+/// describes a NoteFiles too.
+/// With absent=NODE, it instead records an absence, with a debt for each sender=NODE.
 void Read(Line& l, NoteCopies& c) {
   if (const auto node = l.MaybeNumber("absent")) {
     Absence& absence = c.absences.emplace_back(Absence{NodeId(*node), l.Time("left")});

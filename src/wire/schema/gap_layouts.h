@@ -51,17 +51,18 @@ struct Layout<model::NodeTimes> {
                                            Required(10, "owed_since", &T::owed_since),
                                            Required(11, "settled_at", &T::settled_at),
                                            Required(12, "stopped_at", &T::stopped_at),
-                                           Repeated(13, "separations", &T::separations)};
+                                           Repeated(13, "separations", &T::separations),
+                                           Required(14, "present_since", &T::present_since)};
 };
 
 template <>
 struct Layout<model::CopyGap> {
   using T = model::CopyGap;
-  static constexpr auto kRows =
-      std::tuple{Required(1, "shard", &T::shard),   Required(2, "source", &T::source),
-                 Required(3, "target", &T::target), Required(4, "until", &T::until),
-                 Required(5, "since", &T::since),   Required(6, "doubt", &T::doubt),
-                 Required(7, "stage", &T::stage)};
+  static constexpr auto kRows = std::tuple{
+      Required(1, "shard", &T::shard),   Required(2, "source", &T::source),
+      Required(3, "target", &T::target), Required(4, "until", &T::until),
+      Required(5, "since", &T::since),   Required(6, "doubt", &T::doubt),
+      Required(7, "stage", &T::stage),   Required(8, "present_since", &T::present_since)};
 };
 
 template <>

@@ -27,18 +27,18 @@ class Soak(gap_kit.GapCase):
         with self.off(node):
             server.kill()
             self.write_and_delete()
-            time.sleep(self.random.uniform(5, 25))
+            time.sleep(self.random.uniform(gap_kit.LEAD, 25))
         server.start()
         node.start()
 
     def kill(self, node):
-        disk_kit.restart(node, self.write_and_delete)
+        disk_kit.restart(node, lambda: (self.write_and_delete(), time.sleep(gap_kit.LEAD)))
 
     def fill_disk(self, node):
         disk_kit.fill(node)
         time.sleep(self.random.uniform(10, 36))
         disk_kit.free(node)
-        disk_kit.restart(node)
+        disk_kit.restart(node, lambda: time.sleep(gap_kit.LEAD))
 
     def elect(self, _):
         leader = self.cluster.leader()
@@ -83,7 +83,8 @@ class Soak(gap_kit.GapCase):
                 self.write_and_delete()
                 time.sleep(self.random.uniform(0, 20))
             self.wait_results_equal(time.time_ns() + 20 * SECOND, 400)
-        pc.wait_for("the replicas are equal", lambda: own_points(nodes[0], "db", 1) == own_points(nodes[1], "db", 1), 60, 2)
+        pc.wait_for("the replicas are equal",
+                    lambda: own_points(nodes[0], "db", 1) == own_points(nodes[1], "db", 1), 60, 2)
         self.assertEqual(nodes[2].count("db"), self.oracle.count("db"))
         first, second = self.cluster.shards("scratch")[self.scratch]
         held = {(node, place) for node in (first, second) for place in own_points(node, "scratch", self.scratch)}
@@ -91,7 +92,8 @@ class Soak(gap_kit.GapCase):
         self.assertEqual(held & self.deleted, set())
         print([event["detail"] for event in self.events("shard.fill")], codes(status(self.cluster)))
         are_equal = own_points(first, "scratch", self.scratch) == own_points(second, "scratch", self.scratch)
-        wait_status(self.cluster, "ok, or it says why not", lambda found: (found["verdict"] == "ok") == are_equal, 400, 2)
+        wait_status(self.cluster, "ok, or it says why not",
+                    lambda found: (found["verdict"] == "ok") == are_equal, 400, 2)
 
     def test_planned_reboots_start_no_repair(self):
         nodes = self.begin(3, servers=3)

@@ -90,6 +90,9 @@ class FreeSpace(unittest.TestCase):
         disk_kit.free(first)
         wait_status(self.cluster, "no warning",
                     lambda found: not any(code.startswith("disk-") for code in codes(found)))
+        follower.kill()
+        wait_status(self.cluster, "a dead server's space is unknown", lambda found: any(
+            disk["address"] == follower.http and "free" not in disk for disk in found["disks"]))
 
     def test_points_raise_the_warning_before_a_write_fails(self):
         self.begin()

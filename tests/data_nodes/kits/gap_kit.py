@@ -20,6 +20,8 @@ from scenario import data_node, pc
 from status_kit import Status, status, wait_status
 
 SECOND = 10**9
+#: The Writer's points are this many seconds ahead. A fill takes no points of the future.
+LEAD = 8
 #: As the shipped files have them.
 SETTINGS = data_node.Settings(quick_handoff=True, continuous_query_interval="1s")
 #: By target. A reader of other results follows its source, as a node needs it to.
@@ -52,10 +54,10 @@ class Writer:
             raise self.failure
 
     def _run(self) -> None:
-        first = time.time_ns() + 8 * SECOND
+        first = time.time_ns() + LEAD * SECOND
         for number in itertools.count():
             at = first + number * SECOND // 5
-            if self._stop.wait(max(0, (at - time.time_ns()) / SECOND - 8)):
+            if self._stop.wait(max(0, (at - time.time_ns()) / SECOND - LEAD)):
                 return
             line = f"m,s={'rare' if number % 23 == 0 else number % 3} v={number}i {at}"
             try:
@@ -143,9 +145,10 @@ class GapCase(unittest.TestCase):
         def are_equal() -> bool:
             for name, node in itertools.product(QUERIES, self.cluster.data):
                 select = f"SELECT * FROM {name} WHERE time >= {self.compared_since} AND time < {until - 8 * SECOND}"
-                right, found = ({tuple(row.items()) for row in each.query(select, "db")} for each in (self.oracle, node))
+                right, found = ({tuple(row.items()) for row in each.query(select, "db")}
+                                for each in (self.oracle, node))
                 if right != found or not right:
-                    raise ValueError(f"{node.name} lacks {sorted(right - found)[:5]} and has {sorted(found - right)[:5]}; "
-                                     f"{status(self.cluster)['reasons']}")
+                    raise ValueError(f"{node.name} lacks {sorted(right - found)[:5]} and has "
+                                     f"{sorted(found - right)[:5]}; {status(self.cluster)['reasons']}")
             return True
         pc.wait_for("every row equals the oracle's", are_equal, seconds, 2)

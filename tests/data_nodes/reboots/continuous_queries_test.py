@@ -49,14 +49,12 @@ class ContinuousQueries(QuerierCase):
         self.assertLessEqual(len(self.bad_intervals()), 1)
         (gap,) = self.gaps()
         self.assertTrue(crashed - 10 * 10**9 < gap <= crashed, (gap, crashed))
-        self.recompute(gap)
+        self.recompute()
 
-    def recompute(self, gap):
+    def recompute(self):
         """As docs/maintenance.md says."""
         if scenario.REAL:
-            start, end = (gap // INTERVAL - 1) * INTERVAL, time.time_ns() // INTERVAL * INTERVAL
-            where = f"WHERE time >= {start} AND time < {end} "
-            self.serving[0].query(downsample_kit.SELECT.format(policy="rp", where=where), "db")
+            self.cluster.must("recompute", "-force", timeout=120)
             self.assertEqual(self.bad_intervals(), {})
 
     def test_a_lone_node_stops_with_a_warning_and_its_gap_is_recorded(self):
@@ -73,7 +71,7 @@ class ContinuousQueries(QuerierCase):
         (gap,) = pc.wait_for("the gap is recorded", self.gaps, 20, 0.5)
         self.assertTrue(stopped - 10 * 10**9 < gap <= stopped + 10**9, (gap, stopped))
         self.assertEqual(bool(self.bad_intervals()), bool(scenario.REAL))
-        self.recompute(gap)
+        self.recompute()
 
     def test_a_handover_that_does_not_end_delays_the_stop_by_a_minute(self):
         """The test asks once in the name of a node that does not ask by itself."""

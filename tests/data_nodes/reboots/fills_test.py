@@ -47,7 +47,8 @@ class Fills(gap_kit.GapCase):
         self.lose_queue(source, target, now_lines(800))
         self.cluster.wait_for_count("db", 1600, 60)
         self.wait_ok()
-        self.assertEqual([event["detail"].split(" from ")[0] for event in self.events("shard.fill")], ["copied 800 values"])
+        self.assertEqual([event["detail"].split(" from ")[0] for event in self.events("shard.fill")],
+                         ["copied 800 values"])
 
     def test_the_last_write_before_a_reboot_of_all_hosts_reaches_the_other_owner(self):
         source, target = self.begin(2, servers=3)
@@ -71,8 +72,8 @@ class Fills(gap_kit.GapCase):
         with self.assertRaisesRegex(data_node.RequestError, "partial success"):
             other.query("DELETE FROM m", "db")
         source.start()
-        self.wait_ok()
-        self.assertEqual([(event["database"], "FROM" in event["detail"]) for event in self.events("points.delete")], [("db", False)])
+        (event,) = pc.wait_for("the event", lambda: self.events("points.delete"), 30)
+        self.assertEqual((event["database"], "FROM" in event["detail"]), ("db", False))
         self.lose_queue(source, target, now_lines(30))
         self.wait_own_count(target, 30)
         wait_status(self.cluster, "the rest is reported", lambda found: "replicas-incomplete" in codes(found), 120)
@@ -88,7 +89,7 @@ class Fills(gap_kit.GapCase):
         source.start()
         self.cluster.must("maintenance", "end", source.tcp)
         self.lose_queue(source, target, now_lines(30))
-        pc.wait_for("the fill", lambda: self.events("shard.fill"), 60, 1)
+        wait_status(self.cluster, "the rest is reported", lambda found: "replicas-incomplete" in codes(found), 120)
         self.assertEqual((self.events("points.delete"), own_count(target)), ([], 30))
 
     def begin_slow_fill(self, servers):

@@ -33,7 +33,8 @@ class Automatic(gap_kit.GapCase):
             holder.start()
             self.wait_results_equal(time.time_ns() + 10 * SECOND)
         self.wait_ok()
-        self.assertEqual({event["object"] for event in self.events("continuous-query.recomputed")}, set(gap_kit.QUERIES))
+        self.assertEqual({event["object"] for event in self.events("continuous-query.recomputed")},
+                         set(gap_kit.QUERIES))
 
     def test_the_disk_of_the_holder_is_full(self):
         self.begin(2)
@@ -43,7 +44,7 @@ class Automatic(gap_kit.GapCase):
             disk_kit.fill(holder)
             wait_status(self.cluster, "writes fail", lambda found: "writes-failing" in codes(found), 90, 1)
             disk_kit.free(holder)
-            disk_kit.restart(holder)
+            disk_kit.restart(holder, lambda: time.sleep(gap_kit.LEAD))
             self.wait_results_equal(time.time_ns() + 20 * SECOND)
         self.wait_ok(180)
 
@@ -56,25 +57,30 @@ class OnRequest(gap_kit.GapCase):
         node, _ = self.begin(2)
         first = datetime.datetime(2026, 10, 23, tzinfo=zoneinfo.ZoneInfo("Europe/Berlin")).timestamp()
         node.write("db", [f"m v=1i {int(first + half * 1800) * SECOND}" for half in range(4 * 48 + 2)])
-        node.query("CREATE CONTINUOUS QUERY daily ON db BEGIN SELECT sum(v) INTO daily FROM m GROUP BY time(1d) tz('Europe/Berlin') END", "db")
+        node.query("CREATE CONTINUOUS QUERY daily ON db BEGIN "
+                   "SELECT sum(v) INTO daily FROM m GROUP BY time(1d) tz('Europe/Berlin') END", "db")
         words = ("recompute", "-db", "db", "-start", "2026-10-24T12:00:00Z", "-end", "2026-10-25T23:30:00Z")
         refused = self.cluster.ctl(*words)
-        self.assertEqual((refused.returncode, "precedes the query" in refused.stdout, "-force" in refused.stderr), (1, True, True))
-        self.assertRegex(self.cluster.must(*words, "-force", "-dry-run"), r"2026-10-23T22:00:00Z +2026-10-26T23:00:00Z +3")
+        self.assertEqual((refused.returncode, "precedes the query" in refused.stdout, "-force" in refused.stderr),
+                         (1, True, True))
+        self.assertRegex(self.cluster.must(*words, "-force", "-dry-run"),
+                         r"2026-10-23T22:00:00Z +2026-10-26T23:00:00Z +3")
         self.assertEqual(self.rows("daily"), [])
         self.cluster.must(*words, "-force")
         self.assertEqual(self.rows("daily"), [48, 50, 48])
 
     def test_bad_requests_change_nothing(self):
         self.begin(2)
-        for words in (("-db", "none"), ("-start", "x"), ("-end", "1h"), ("-start", "1h", "-end", "2h"), ("-accept", "-force"), ("db",)):
+        for words in (("-db", "none"), ("-start", "x"), ("-end", "1h"), ("-start", "1h", "-end", "2h"),
+                      ("-accept", "-force"), ("db",)):
             self.assertNotEqual(self.cluster.ctl("recompute", *words).returncode, 0, words)
         self.assertEqual(self.cluster.leader().get_json("/recompute")["gaps"], [])
 
     def cause_gap(self, select, meanwhile=lambda node: None):
         """Returns the warning."""
         node = self.cluster.data[0]
-        node.query(f"CREATE CONTINUOUS QUERY q ON db BEGIN SELECT {select} INTO sums FROM m GROUP BY time(1s) END", "db")
+        node.query("CREATE CONTINUOUS QUERY q ON db BEGIN "
+                   f"SELECT {select} INTO sums FROM m GROUP BY time(1s) END", "db")
         node.write("db", [f"m v=1i {time.time_ns() + second * SECOND}" for second in range(60)], consistency="all")
         pc.wait_for("it runs", lambda: len(self.rows("sums")) > 2, 30)
         holder = self.holder()
@@ -116,13 +122,29 @@ class OnRequest(gap_kit.GapCase):
         self.follow(reason["commands"][0])
         self.assert_complete()
 
-    def test_without_gateways_it_only_warns(self):
-        for node in self.begin(2):
+    def remove_gateways(self):
+        for node in self.cluster.data:
             node.stop()
             node.gateway.remove()
             node.gateway.start = lambda: None
             node.start()
         pc.wait_for("no handoff is queued", lambda: not any(node.handoff_queues() for node in self.cluster.data), 30)
+
+    def test_without_gateways_no_node_recomputes_from_the_shards_of_another(self):
+        node, _ = self.begin(2)
+        self.cluster.must("placement", "spread", "-force")
+        self.cluster.must("min-replicas", "1")
+        node.query("CREATE DATABASE split WITH REPLICATION 1")
+        node.write("split", [f"m,s={number} v=1i" for number in range(20)])
+        node.query("CREATE CONTINUOUS QUERY q ON split BEGIN "
+                   "SELECT count(v) INTO counts FROM m GROUP BY time(1s) fill(0) END", "split")
+        self.remove_gateways()
+        done = self.cluster.ctl("recompute", "-db", "split", "-start", "1m", "-force", "-wait", "10s")
+        self.assertEqual((done.returncode, "owns all of its source" in done.stdout), (1, True), done)
+
+    def test_without_gateways_it_only_warns(self):
+        self.begin(2)
+        self.remove_gateways()
         reason = self.cause_gap("sum(v)")
         self.assertIn("no gateway", reason["text"])
         self.follow(reason["commands"][0])
@@ -131,7 +153,8 @@ class OnRequest(gap_kit.GapCase):
     def test_it_needs_the_debug_user_where_nodes_authenticate(self):
         nodes = self.begin(2)
         nodes[0].query("CREATE USER root WITH PASSWORD 'a-long-secret' WITH ALL PRIVILEGES")
-        nodes[0].query("CREATE CONTINUOUS QUERY q ON db BEGIN SELECT sum(v) INTO sums FROM first GROUP BY time(1s) END", "db")
+        nodes[0].query("CREATE CONTINUOUS QUERY q ON db BEGIN "
+                       "SELECT sum(v) INTO sums FROM first GROUP BY time(1s) END", "db")
         for node in nodes:
             node.stop()
             node.settings = dataclasses.replace(node.settings, auth=True)
@@ -143,7 +166,8 @@ class OnRequest(gap_kit.GapCase):
         server.stop()
         server.environment |= {"INFLUXDB_SHARDS_DEBUG_USER": "root", "INFLUXDB_SHARDS_DEBUG_PASSWORD": "a-long-secret"}
         server.start()
-        pc.wait_for("the order continues", lambda: nodes[0].query("SELECT * FROM sums", "db", credentials=("root", "a-long-secret")), 60, 1)
+        root = ("root", "a-long-secret")
+        pc.wait_for("it continues", lambda: nodes[0].query("SELECT * FROM sums", "db", credentials=root), 60, 1)
 
 
 if __name__ == "__main__":

@@ -53,10 +53,11 @@ Status Admission::FoundByPromises(const std::vector<RemoteStatus>& others) {
     const std::lock_guard lock(leaderless_mutex_);
     for (const std::string& address : leaderless_) {
       if (std::ranges::find(others, address, &RemoteStatus::http_address) != others.end()) continue;
-      return Fail(ErrorCode::kUnavailable,
-                  address +
-                      " belongs to a cluster and does not answer; start it, or restart this server "
-                      "if it is permanently lost");
+      return Fail(
+          ErrorCode::kUnavailable,
+          address +
+              " belongs to a cluster and does not answer; start it; if it is permanently lost, "
+              "see docs/recovery.md#restore-from-a-backup");
     }
   }
   for (const RemoteStatus& other : others) {

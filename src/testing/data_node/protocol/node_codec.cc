@@ -23,8 +23,6 @@ namespace {
 
 // Go's binary time: a version, seconds since the year 1, nanoseconds, and a zone.
 constexpr std::uint64_t kNanosInSecond = 1'000'000'000;
-constexpr std::uint64_t kYearOneToEpochSeconds = 62'135'596'800;
-constexpr std::size_t kGoTimeBytes = 15;
 constexpr char kGoTimeVersion = 1;
 
 std::uint64_t BigEndianOf(std::string_view bytes) {
