@@ -82,7 +82,7 @@ class Soak(gap_kit.GapCase):
                 self.wait_ready()
                 self.write_and_delete()
                 time.sleep(self.random.uniform(0, 20))
-            self.wait_results_equal(time.time_ns() + 20 * SECOND, 400)
+            self.wait_results_equal(time.time_ns() + 20 * SECOND, 400, allows_zeros=True)
         pc.wait_for("the replicas are equal",
                     lambda: own_points(nodes[0], "db", 1) == own_points(nodes[1], "db", 1), 60, 2)
         self.assertEqual(nodes[2].count("db"), self.oracle.count("db"))
@@ -106,7 +106,7 @@ class Soak(gap_kit.GapCase):
                 node.gateway.stop()
                 node.start()
                 self.cluster.must("maintenance", "end", node.tcp, "-wait", "3m")
-            self.wait_results_equal(time.time_ns() + 30 * SECOND)
+            self.wait_results_equal(time.time_ns() + 30 * SECOND, allows_zeros=True)
         self.wait_ok()
         self.assertEqual([self.events(action) for action in ("shard.fill", "continuous-query.recomputed")], [[], []])
 

@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """A cluster with gateways and default settings, hosts that go off, and an undisturbed InfluxDB to compare it with."""
+import concurrent.futures
 import contextlib
 import dataclasses
 import itertools
@@ -55,18 +56,22 @@ class Writer:
 
     def _run(self) -> None:
         first = time.time_ns() + LEAD * SECOND
-        for number in itertools.count():
-            at = first + number * SECOND // 5
-            if self._stop.wait(max(0, (at - time.time_ns()) / SECOND - LEAD)):
-                return
-            line = f"m,s={'rare' if number % 23 == 0 else number % 3} v={number}i {at}"
-            try:
-                self._oracle.write("db", line)
-                turns = itertools.islice(itertools.cycle(self._nodes), number % len(self._nodes), None)
-                pc.wait_for("a node takes the write", lambda: next(turns).write("db", line, timeout=3) or True, 30, 0)
-            except (OSError, ValueError, pc.ClusterError) as error:
-                self.failure = error
-                return
+        # A write that waits for a dead host must not delay the next ones.
+        with concurrent.futures.ThreadPoolExecutor(64) as pool:
+            for number in itertools.count():
+                at = first + number * SECOND // 5
+                if self._stop.wait(max(0, (at - time.time_ns()) / SECOND - LEAD)):
+                    return
+                pool.submit(self._write, number, at)
+
+    def _write(self, number: int, at: int) -> None:
+        line = f"m,s={'rare' if number % 23 == 0 else number % 3} v={number}i {at}"
+        try:
+            self._oracle.write("db", line)
+            turns = itertools.islice(itertools.cycle(self._nodes), number % len(self._nodes), None)
+            pc.wait_for("a node takes the write", lambda: next(turns).write("db", line, timeout=2) or True, 30, 0)
+        except (OSError, ValueError, pc.ClusterError) as error:
+            self.failure = error
 
 
 class GapCase(unittest.TestCase):
@@ -141,12 +146,15 @@ class GapCase(unittest.TestCase):
     def wait_ok(self, seconds: float = 120) -> Status:
         return wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok", seconds, 1)
 
-    def wait_results_equal(self, until: int, seconds: float = 180) -> None:
+    def wait_results_equal(self, until: int, seconds: float = 180, allows_zeros: bool = False) -> None:
+        """After a pause, one run computes several intervals, and fill(0) adds rows for the empty ones among them."""
         def are_equal() -> bool:
-            for name, node in itertools.product(QUERIES, self.cluster.data):
+            for name, node in itertools.product(QUERIES, [each for each in self.cluster.data if each.alive()]):
                 select = f"SELECT * FROM {name} WHERE time >= {self.compared_since} AND time < {until - 8 * SECOND}"
                 right, found = ({tuple(row.items()) for row in each.query(select, "db")}
                                 for each in (self.oracle, node))
+                if name == "zeros" and allows_zeros:
+                    found -= {row for row in found - right if ("sum", 0) in row}
                 if right != found or not right:
                     raise ValueError(f"{node.name} lacks {sorted(right - found)[:5]} and has "
                                      f"{sorted(found - right)[:5]}; {status(self.cluster)['reasons']}")

@@ -20,16 +20,13 @@ class Automatic(gap_kit.GapCase):
         pc.wait_for("the queries run", lambda: len(self.oracle.query("SELECT * FROM counts", "db")) >= count, 120, 1)
 
     def test_the_host_of_the_holder_loses_its_power(self):
-        nodes = self.begin(2)
+        self.begin(2)
         with self.begin_oracle():
             self.wait_rows(8)
             holder = self.holder()
             with self.off(holder):
                 pc.wait_for("another holder", lambda: self.holder() is not holder, 90, 1)
-                until = time.time_ns() + 15 * SECOND
-                self.cluster.data.remove(holder)
-                self.wait_results_equal(until)
-            self.cluster.data[:] = nodes
+                self.wait_results_equal(time.time_ns() + 15 * SECOND)
             holder.start()
             self.wait_results_equal(time.time_ns() + 10 * SECOND)
         self.wait_ok()
