@@ -82,7 +82,7 @@ class Plain(GatewayCase):
         self.assertEqual(rest(caller), (b"", False))
         self.assertEqual(self.metric('refusals_total{reason="cut"}'), 1)
 
-    def test_a_damaged_write_is_answered_and_reported_to_the_leader_once(self):
+    def test_a_damaged_write_is_answered_and_reported_until_the_leader_has_recorded_it(self):
         caller, node = self.connect()
         write = record(1, encode((1, 7), (2, frame(b"m") + frame(b"v=1") + bytes(15)), (3, "db")))
         caller.sendall(write)
@@ -91,8 +91,9 @@ class Plain(GatewayCase):
         close_cleanly(node)
         reply, is_clean = rest(caller)
         self.assertTrue(is_clean and b"partial write" in reply)
-        pc.wait_for("the report, and then none", lambda: self.meta.damaged[-1] is None and "7" in self.meta.damaged)
-        self.assertEqual(self.meta.damaged.count("7"), 1)
+        pc.wait_for("the report is repeated", lambda: self.meta.damaged.count("7") > 1)
+        self.meta.fields["recorded-damage"] = [7]
+        pc.wait_for("the reports end", lambda: self.meta.damaged[-1] is None)
 
     def test_the_socket_to_the_node_holds_little_for_a_stalled_reader(self):
         caller, node = self.connect(b"\2" + READ)

@@ -17,7 +17,7 @@ UnixNanos FloorTo(UnixNanos time, UnixNanos step) { return time - ((time % step)
 
 Schedule::Schedule(const model::QueryReach& reach, UnixNanos offset,
                    const std::chrono::time_zone* zone)
-    : interval_(std::min(reach.interval, kScheduledMax)),
+    : interval_(std::clamp<UnixNanos>(reach.interval, 1, kScheduledMax)),
       every_(std::min(reach.resample_every != 0 ? reach.resample_every : interval_, kScheduledMax)),
       offset_(offset % interval_),
       zone_(zone) {

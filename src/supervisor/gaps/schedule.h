@@ -21,7 +21,7 @@ namespace almanac::supervisor::gaps {
 
 class Schedule {
  public:
-  /// `reach` needs an interval. Without `zone`, the clock is UTC.
+  /// Without `zone`, the clock is UTC.
   explicit Schedule(const model::QueryReach& reach, UnixNanos offset = 0,
                     const std::chrono::time_zone* zone = nullptr);
 
