@@ -272,6 +272,7 @@ EXEMPT = {
     "leave": "runs remove-meta and remove-data for the default ports of its own machine",
     "node-labels": "changes only the metadata; the commands that plan by labels are rows",
     "min-replicas": "changes only the metadata; defaults_test has the job that follows",
+    "recompute": "changes no copy, and the fake computes no results; recompute_test has it",
     "clear-full": "changes only a mark, and runs as the advice for the condition `full`",
     "give-up-shards": "changes only a record, and runs as the advice after an only copy was destroyed",
 }

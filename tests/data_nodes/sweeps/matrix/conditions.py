@@ -79,6 +79,7 @@ EXEMPT = {
     "unreadable": "a real node lists an error only for a copy that it is just opening or deleting",
     "damaged": "bars no command, and comes with `missing` after a restart; unfit_nodes_test.py has it",
     "points-lost": "bars the same commands as `incomplete`; doubts_test.py has it",
+    "filling": "lasts only while a fill writes, and comes with a doubt that is a column; fills_test.py has it",
     "conflicting": "bars only the plans that drop a copy, and remove-data; hidden_losses_test.py has those",
     "unloaded": "only a real node loses its files in a delete; doubts_test.py has it",
     "joining": "lasts only while a job holds the shard, as in `during-move`, and needs writes that outrun the merge",
