@@ -1553,7 +1553,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [gaps, events]
+                required: [gaps, followers, events]
                 properties:
                   gaps:
                     type: array
@@ -1570,6 +1570,14 @@ paths:
                         reason: {type: string, description: 'What it waits for, or why it is left out.'}
                         needs-force: {type: boolean}
                         order: {type: integer, description: 0 unless an operator has asked for it.}
+                      additionalProperties: false
+                  followers:
+                    type: array
+                    description: The queries that read those results, and are recomputed after them.
+                    items:
+                      type: object
+                      required: [database, query]
+                      properties: {database: {type: string}, query: {type: string}}
                       additionalProperties: false
                   events:
                     type: array

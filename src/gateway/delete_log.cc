@@ -80,7 +80,8 @@ void DeleteLog::End(const Deleted& what, Instant now) {
 }
 
 bool DeleteLog::IsGuarded(const Deleted& what, Instant now) const {
-  return now < guard_expires_at_ &&
+  // A node cannot repeat a DROP SHARD that has failed, and no query reads a dropped shard's files.
+  return what.shard == 0 && now < guard_expires_at_ &&
          (what.database.empty() ? !guard_.databases.empty()
                                 : std::ranges::contains(guard_.databases, what.database));
 }

@@ -43,7 +43,7 @@ class DeleteLog {
   /// Call it once for each Begin().
   void End(const Deleted& what, Instant now);
 
-  /// Whether the leader may be writing there.
+  /// Whether the leader may be writing there, so that the statement must be repeated.
   [[nodiscard]] bool IsGuarded(const Deleted& what, Instant now) const;
   [[nodiscard]] std::uint64_t sequence() const { return sequence_; }
   [[nodiscard]] wire::DeleteReport Report(Instant now) const;

@@ -115,6 +115,8 @@ TEST_F(GatewayDeletes, FailOnlyWhereARepairRunsAndOnceItHasStopped) {
 TEST_F(GatewayDeletes, DoNotWaitLongForALeaderThatHasDied) {
   log_.NoteAnswer(0, {5, {"db"}}, clock_.Now() + 20s);
   Send("", "DROP SHARD 3");
+  EXPECT_EQ(Reply(), success_);
+  Send("db");
   EXPECT_EQ(Reply(), "");
   clock_.Advance(5s);
   conversation_->Resume();

@@ -11,6 +11,7 @@
 
 #include "base/go/go_duration.h"
 #include "base/os/await.h"
+#include "base/text/lists.h"
 #include "base/text/quantities.h"
 #include "ctl/command_line/own_flags.h"
 #include "ctl/jobs/job_steps.h"
@@ -54,6 +55,16 @@ void PrintGaps(const Gaps& gaps, const CommandFlags& flags, std::ostream& out) {
     out << "... and " << gaps.size() + 1 - rows.size() << " more; -v lists all\n";
 }
 
+void PrintFollowers(const Gaps& followers, const CommandFlags& flags, std::ostream& out) {
+  std::vector<std::string> names;
+  for (const boost::json::object& each : followers) {
+    names.push_back(PrintableText(JsonText(each, "query") + " on " + JsonText(each, "database")));
+  }
+  if (names.empty()) return;
+  out << "The queries that read these results are recomputed too: "
+      << AbridgeList(names, flags.verbose ? names.size() : kShownGapsMax) << "\n";
+}
+
 CommandResult FailForLeftOut(const Gaps& gaps) {
   const auto count =
       static_cast<std::uint64_t>(std::ranges::count_if(gaps, std::not_fn(IsPendingGap)));
@@ -61,7 +72,7 @@ CommandResult FailForLeftOut(const Gaps& gaps) {
   const bool can_force =
       std::ranges::any_of(gaps, [](const auto& gap) { return http::JsonFlag(gap, "needs-force"); });
   return NewError({false,
-                   "did not recompute " + FormatCount(count, "range") + "; the table says why",
+                   "did not recompute " + FormatCount(count, "range") + ", for the listed reasons",
                    can_force ? "if no source points or results of that time were deleted, repeat "
                                "the command with -force"
                              : ""});
@@ -103,7 +114,7 @@ class OrderWatch {
     }
     if (!gaps_.empty()) PrintGaps(gaps_, flags, invocation.out());
     if (result && is_blocked_)
-      return NewError({false, "the recomputation cannot continue; the table says why",
+      return NewError({false, "the recomputation cannot continue, for the listed reason",
                        "the leader keeps trying; to stop it, repeat the command with -accept"});
     return result ? FailForLeftOut(gaps_) : result;
   }
@@ -182,19 +193,22 @@ CommandResult RunRecompute(JobClient& client, const CommandFlags& flags, const A
   const JsonReply plan = client.Post("/recompute", std::move(form));
   if (!plan) return std::unexpected(plan.error());
   Gaps gaps = http::JsonObjects(*plan, "gaps");
+  const Gaps followers = own.accept ? Gaps() : http::JsonObjects(*plan, "followers");
   const auto set_answer = [&] {
-    invocation.SetAnswer(
-        boost::json::serialize(boost::json::object{{"gaps", boost::json::value_from(gaps)}}));
+    invocation.SetAnswer(boost::json::serialize(
+        boost::json::object{{"gaps", boost::json::value_from(gaps)},
+                            {"followers", boost::json::value_from(followers)}}));
   };
   set_answer();
   if (gaps.empty()) {
     invocation.out()
         << (own.start.empty() || own.accept
-                ? "Nothing to do: no such gap is recorded\n"
+                ? "Nothing to do: no matching gap is recorded\n"
                 : "Nothing to do: the range has no finished interval with source points\n");
     return {};
   }
   PrintGaps(gaps, flags, invocation.out());
+  PrintFollowers(followers, flags, invocation.out());
   if (flags.dry_run || own.accept) {
     invocation.out() << (flags.dry_run ? "Dry run: nothing was changed"
                                        : "Accepted " + FormatCount(gaps.size(), "gap"))

@@ -198,7 +198,7 @@ QueryCatalog::QueryCatalog(const model::Cluster& cluster)
     }
   }
   for (RerunQuery& query : queries_) {
-    if (query.refusal.empty() && ReadsOwnResults(query))
+    if (query.refusal.empty() && FollowersOf(query).contains(&query))
       query.refusal = "it may read its own results";
   }
 }
@@ -227,16 +227,16 @@ std::set<const RerunQuery*> QueryCatalog::ReadersOf(const RerunQuery& query) con
   return readers;
 }
 
-bool QueryCatalog::ReadsOwnResults(const RerunQuery& query) const {
+std::set<const RerunQuery*> QueryCatalog::FollowersOf(const RerunQuery& query) const {
   std::set<const RerunQuery*> seen;
-  for (std::vector<const RerunQuery*> open{&query}; !open.empty() && !seen.contains(&query);) {
+  for (std::vector<const RerunQuery*> open{&query}; !open.empty();) {
     const RerunQuery* next = open.back();
     open.pop_back();
     for (const RerunQuery* reader : ReadersOf(*next)) {
       if (seen.insert(reader).second) open.push_back(reader);
     }
   }
-  return seen.contains(&query);
+  return seen;
 }
 
 }  // namespace almanac::supervisor::gaps

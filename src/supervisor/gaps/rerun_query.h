@@ -60,13 +60,13 @@ class QueryCatalog {
   [[nodiscard]] const RerunQuery* Find(const std::string& database, const std::string& name) const;
   /// The queries that may read the results of `query`.
   [[nodiscard]] std::set<const RerunQuery*> ReadersOf(const RerunQuery& query) const;
+  /// Its readers, their readers, and so on.
+  [[nodiscard]] std::set<const RerunQuery*> FollowersOf(const RerunQuery& query) const;
   [[nodiscard]] bool IsCurrent(const model::Cluster& cluster) const {
     return cluster.public_state().databases.digest() == digest_;
   }
 
  private:
-  [[nodiscard]] bool ReadsOwnResults(const RerunQuery& query) const;
-
   Digest digest_;
   std::vector<RerunQuery> queries_;  ///< By database and name.
   /// The positions in `queries_`, by database, policy and measurement.

@@ -37,7 +37,9 @@ class BarFinder {
     AddTarget();
     if (!query_.refusal.empty()) AddAll(kFinal, query_.refusal);
     if (gap.order == 0) AddRunsBefore(kOld, now_ - kDay, "it is more than a day old");
-    if (!gap.is_forced) AddHistory();
+    // An operator learns first that -force cannot help.
+    if (!gap.is_forced && (gap.order == 0 || query_.refusal.empty())) AddCreation();
+    AddDeletes(gap.is_forced ? gap.opened_at : 0);
     std::ranges::stable_sort(bars_, {}, &Bar::kind);
     return std::move(bars_);
   }
@@ -106,17 +108,23 @@ class BarFinder {
          "its target keeps no points of that age"});
   }
 
-  void AddHistory() {
-    const model::Gaps& record = model::GapsOf(cluster_);
-    const model::KnownQuery* known = record.Find(model::KnownQuery{query_.database, query_.name});
+  void AddCreation() {
+    const model::KnownQuery* known =
+        model::GapsOf(cluster_).Find(model::KnownQuery{query_.database, query_.name});
     AddRunsBefore(Bar::Kind::kEarly, known == nullptr ? now_ : known->since,
                   "it precedes the query");
+  }
+
+  /// An operator has accepted the deletes up to `forced_at`.
+  void AddDeletes(UnixNanos forced_at) {
+    const auto add = [&](const std::string& database, std::string why) {
+      const UnixNanos time = model::GapsOf(cluster_).DeletedAt(database);
+      if (time > forced_at) AddPoints(Bar::Kind::kDeleted, {0, time}, std::move(why));
+    };
     for (const std::string& database : query_.Databases()) {
-      AddPoints(Bar::Kind::kDeleted, {0, record.DeletedAt(database)},
-                "it precedes a DELETE or DROP in database " + database);
+      add(database, "it precedes a DELETE or DROP in database " + database);
     }
-    AddPoints(Bar::Kind::kDeleted, {0, record.DeletedAt("")},
-              "it precedes a time in which the leader could not see a DELETE");
+    add("", "it precedes a time in which the leader could not see a DELETE");
   }
 
   const model::Cluster& cluster_;

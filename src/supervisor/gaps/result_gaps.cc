@@ -187,7 +187,8 @@ model::NoteGaps AfterWindows(const ResultFacts& facts, const RerunQuery& query, 
     const Range range = ResultsOfPoints(*reader, done, reader->schedule.NextRunFrom(facts.now));
     if (done.empty() || range.empty()) continue;
     changes.results.push_back({0, reader->database, reader->name, range.from, range.until,
-                               Stage::kPending, facts.now, 0, gap.order, gap.is_forced});
+                               Stage::kPending, gap.is_forced ? gap.opened_at : facts.now, 0,
+                               gap.order, gap.is_forced});
   }
   // A gap that is pending by itself may be for points that have arrived since these windows ran.
   for (const ResultGap& other : model::GapsOf(facts.cluster).results) {
@@ -261,7 +262,15 @@ Result<std::vector<ResultGap>> PlanRecompute(const ResultFacts& facts,
   }
   for (const ResultGap& gap : model::GapsOf(facts.cluster).results) {
     const RerunQuery* query = facts.queries.Find(gap.database, gap.query);
-    if (query != nullptr && Selects(request, gap.database, gap.query)) plan(*query, RestOf(gap));
+    if (query == nullptr || !Selects(request, gap.database, gap.query)) continue;
+    if (gap.is_forced && IsRunnable(gap) && !request.is_forced) {
+      // It is running, and a second order must not force more than the first one has.
+      planned.push_back(PartOf(gap, RestOf(gap)));
+      planned.back().stage = Stage::kPending;
+      planned.back().order = request.order;
+    } else {
+      plan(*query, RestOf(gap));
+    }
   }
   return planned;
 }

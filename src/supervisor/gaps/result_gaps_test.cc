@@ -115,6 +115,17 @@ TEST_F(ResultGaps, LeaveOutWhatPrecedesADeleteEvenInTheMiddleOfTheirRun) {
   EXPECT_TRUE(NeedsOperator(record().results.front(), now));
 }
 
+TEST_F(ResultGaps, AreForcedOnlyPastTheDeletesBeforeTheOrder) {
+  CreateSums();
+  Apply(model::NoteGaps{.deletions = {{"db", Minute(90)}}});
+  Apply(model::NoteGaps{.results = Order(Range{Minute(10), Minute(30)}, /*is_forced=*/true)});
+  EXPECT_EQ(Review(), "sums 10-30; ");
+  EXPECT_EQ(Show(Order(std::nullopt)), "sums 10-30; ");
+  now += kMinute;
+  Apply(model::NoteGaps{.deletions = {{"db", now}}});
+  EXPECT_EQ(Review(), "sums 10-30 left out unless forced; ");
+}
+
 TEST_F(ResultGaps, StartNoResampledWindowBeforeADelete) {
   Create("q", "sum(v) INTO db.rp.t FROM db.rp.m GROUP BY time(10m)", "RESAMPLE FOR 30m");
   Apply(model::NoteGaps{.deletions = {{"db", Minute(15)}}});

@@ -147,7 +147,8 @@ class DownMembers(Case):
         node.kill()
         wait_named([follower.http], [node.tcp])
         self.assertEqual(cluster.leader().get_json("/read-verdict?down-only=true"), {
-            "id": "", "behind": [], "covered": [], "down-servers": [follower.http], "down-data-nodes": [node.tcp]})
+            "id": "", "behind": [], "covered": [], "down-servers": [follower.http], "down-data-nodes": [node.tcp],
+            "guard": "0", "guarded": [], "recorded-damage": [], "recorded-deletes": 0})
 
 
 class Reports(Case):

@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """The leader recomputes what continuous queries have missed, and `influxd-ctl recompute` does so on request."""
+import concurrent.futures
 import dataclasses
 import datetime
 import shlex
@@ -11,7 +12,7 @@ import disk_kit
 import gap_kit
 import scenario
 from gap_kit import SECOND
-from scenario import pc
+from scenario import data_node, pc
 from status_kit import codes, wait_status
 
 
@@ -65,6 +66,35 @@ class OnRequest(gap_kit.GapCase):
         self.assertEqual(self.rows("daily"), [])
         self.cluster.must(*words, "-force")
         self.assertEqual(self.rows("daily"), [48, 50, 48])
+
+    def test_a_delete_ends_a_forced_order_and_a_dropped_shard_is_gone(self):
+        node, _ = self.begin(2)
+        node.query("CREATE DATABASE other")
+        node.write("other", "m v=1i", consistency="all")
+        node.write("db", [f"m v=1i {time.time_ns() - minute * 60 * SECOND}" for minute in range(20000)])
+        for name, source in (("sums", "m"), ("totals", "sums")):
+            node.query(f"CREATE CONTINUOUS QUERY {name} ON db BEGIN "
+                       f"SELECT sum({'v' if source == 'm' else 'sum'}) INTO {name} FROM {source} GROUP BY time(1m) END")
+        words = ("recompute", "-query", "sums", "-start", "14d", "-force")
+        self.assertIn("too: totals on db", self.cluster.must(*words, "-dry-run"))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            order = pool.submit(self.cluster.ctl, *words, timeout=120)
+            pc.wait_for("it runs", lambda: len(self.rows("sums")) > 10, 30)
+            (shard,) = self.cluster.shards("other")
+            node.query(f"DROP SHARD {shard}")
+
+            def delete():
+                try:
+                    node.query("DELETE FROM sums", "db")
+                except data_node.RequestError as error:
+                    self.assertIn("repeat the statement", str(error))
+                    return False
+                return True
+            pc.wait_for("a repeat succeeds", delete, 30)
+            done = order.result()
+        self.assertEqual((done.returncode, "precedes a DELETE" in done.stdout), (1, True), done)
+        self.assertEqual(node.query("SELECT sum FROM sums WHERE time < now() - 5m", "db"), [])
+        self.assertEqual(self.cluster.shards("other"), {})
 
     def test_bad_requests_change_nothing(self):
         self.begin(2)

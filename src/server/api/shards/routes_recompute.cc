@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <iterator>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,11 +28,24 @@ namespace gaps = supervisor::gaps;
 /// Orders are refused while this many gaps are recorded.
 constexpr std::size_t kOrderedGapsMax = 50'000;
 
+boost::json::array FollowersJson(const gaps::QueryCatalog& queries,
+                                 const std::set<const gaps::RerunQuery*>& sources) {
+  std::set<const gaps::RerunQuery*> followers;
+  for (const gaps::RerunQuery* source : sources) followers.merge(queries.FollowersOf(*source));
+  boost::json::array out;
+  for (const gaps::RerunQuery* each : followers) {
+    out.push_back(boost::json::object{{"database", each->database}, {"query", each->name}});
+  }
+  return out;
+}
+
 std::string GapsJson(const gaps::ResultFacts& facts, const std::vector<model::ResultGap>& listed) {
   boost::json::array out;
+  std::set<const gaps::RerunQuery*> runnable;
   for (const model::ResultGap& gap : listed) {
     const gaps::RerunQuery* query = facts.queries.Find(gap.database, gap.query);
     if (query == nullptr) continue;
+    if (gaps::IsRunnable(gap)) runnable.insert(query);
     const gaps::Range rest = gaps::RestOf(gap);
     const bool is_left_out = gap.stage == model::ResultGapStage::kLeftOut;
     out.push_back(
@@ -61,7 +75,9 @@ std::string GapsJson(const gaps::ResultFacts& facts, const std::vector<model::Re
     }
   }
   return boost::json::serialize(
-      boost::json::object{{"gaps", std::move(out)}, {"events", std::move(ends)}});
+      boost::json::object{{"gaps", std::move(out)},
+                          {"followers", FollowersJson(facts.queries, runnable)},
+                          {"events", std::move(ends)}});
 }
 
 void AnswerRecompute(const CallPtr& call, const gaps::RecomputeRequest& request, bool accepts,
@@ -117,7 +133,7 @@ void Recompute(const CallPtr& call) {
   };
   if (parameters.Has("start")) request.range = {read_time("start"), read_time("end")};
   if (request.range ? request.range->empty() : parameters.Has("end")) {
-    parameters.Reject("'start' must be a time in the past, and before 'end'");
+    parameters.Reject("the start must be in the past, and before the end");
   }
   request.is_forced = parameters.Flag("force");
   request.order =
