@@ -16,6 +16,7 @@
 #include "datanode/page_decoder.h"
 #include "datanode/query_response.h"
 #include "datanode/queue_positions.h"
+#include "http/url.h"
 
 namespace almanac::datanode {
 namespace {

@@ -139,7 +139,8 @@ void Conversation::TakeDelete(std::string_view* bytes) {
 }
 
 void Conversation::EndDelete() {
-  if (deleted_) shared_.deletes.End(*std::exchange(deleted_, {}), shared_.clock.Now());
+  if (const auto ended = std::exchange(deleted_, {}))
+    shared_.deletes.End(*ended, shared_.clock.Now());
 }
 
 // The node sees the connection end within the damaged write. It answers any earlier ones first, so

@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include <memory>
 #include <string>
 
 #include "gateway/conversation.h"
@@ -55,7 +56,7 @@ class GatewayDeletes : public ::testing::Test {
   testing::ManualClock clock_;
   SharedState shared_{clock_, ReadGate(1)};
   DeleteLog& log_ = shared_.deletes;
-  std::optional<Conversation> conversation_{shared_};
+  std::unique_ptr<Conversation> conversation_ = std::make_unique<Conversation>(shared_);
 };
 
 TEST(ParseDeleted, FindsTheObjectInTheRequestOrInItsText) {

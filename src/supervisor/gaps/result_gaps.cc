@@ -245,6 +245,7 @@ Result<std::vector<ResultGap>> PlanRecompute(const ResultFacts& facts,
     if (!unseen.empty()) bars.push_back({Bar::Kind::kDeleted, range, unseen});
     const DividedGap divided = Divide(range, bars);
     std::vector<ResultGap> parts;
+    parts.reserve(divided.open.size() + divided.barred.size());
     for (const Range piece : divided.open) parts.push_back(PartOf(whole, piece));
     for (const Bar& bar : divided.barred) {
       if (bar.kind != Bar::Kind::kEmpty) parts.push_back(LeftOut(whole, bar));

@@ -8,6 +8,7 @@
 
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <ranges>
 #include <string>
@@ -33,7 +34,7 @@ struct Host {
   UnixNanos started = 0;
   UnixNanos heard_at = 0;
   std::uint64_t gateway_start = 0;
-  std::optional<gateway::DeleteLog> log{};
+  std::unique_ptr<gateway::DeleteLog> log{};
   Points points{};
   Points queued{};  ///< What the other nodes hold for it.
   model::Absence absence{};
@@ -83,7 +84,7 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
   [[nodiscard]] bool AreAllUp() const { return std::ranges::all_of(hosts_, &Host::is_up); }
 
   void StartGateway(Host& host) {
-    host.log.emplace(random_.Next(), Now());
+    host.log = std::make_unique<gateway::DeleteLog>(random_.Next(), Now());
     ++host.gateway_start;
   }
 
