@@ -4,6 +4,7 @@
 import contextlib
 import os
 import shutil
+import time
 import unittest
 from pathlib import Path
 
@@ -19,7 +20,8 @@ SETTINGS = data_node.Settings(quick_handoff=True, announce_interval="300ms")
 
 
 class CutHandoff(unittest.TestCase):
-    def begin(self, shards):
+    def begin(self, shards, start=START):
+        self.start = start
         self.cluster = self.enterContext(kit.Cluster(1))
         self.cluster.keeps_defaults = True
         self.sender = self.cluster.form().new_data(SETTINGS)
@@ -28,13 +30,13 @@ class CutHandoff(unittest.TestCase):
         (self.target,) = self.cluster.join_data(1, SETTINGS)
         self.cluster.create_database(DATABASE, 2)
         for day in range(shards):
-            self.sender.write(DATABASE, lines([0], day), consistency="all")
+            self.sender.write(DATABASE, f"m,s=0 v=0i {start + day * DAY}", consistency="all")
         self.cluster.let_the_leader_see()
         self.target.kill()
         self.queues = Path(self.sender.root, "hh")
 
     def write(self, day, number, text="x" * 100):
-        self.sender.write(DATABASE, f'm,s=0 v={number}i,text="{text}" {START + day * DAY + number}')
+        self.sender.write(DATABASE, f'm,s=0 v={number}i,text="{text}" {self.start + day * DAY + number}')
 
     def cut(self, replaced_bytes):
         """In the queue of each day's shard, the next record replaces that many bytes at the end of one record."""
@@ -108,6 +110,14 @@ class CutHandoff(unittest.TestCase):
         pc.wait_for("the sender purges its queue", lambda: not self.sender.handoff_queues(), 90, 1)
         self.cluster.ctl("maintenance", "start", self.sender.tcp, "-dry-run")
         self.assertEqual(status(self.cluster)["verdict"], "ok")
+
+    def test_recent_points_behind_the_cut_arrive_without_an_operator(self):
+        self.begin(1, time.time_ns())
+        self.start = time.time_ns()  # A fill takes nothing from before the gateways' first reports.
+        self.cut([20])
+        self.target.start()
+        pc.wait_for("the fill", lambda: "shard.fill" in self.cluster.must("events"), 90, 1)
+        self.assertLessEqual(set(self.sender.read_shard(DATABASE, 1)), set(self.target.read_shard(DATABASE, 1)))
 
     def test_without_a_gateway_the_remedy_of_the_manual_ends_the_crashes(self):
         self.begin(1)

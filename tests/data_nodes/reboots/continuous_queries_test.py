@@ -54,7 +54,8 @@ class ContinuousQueries(QuerierCase):
     def recompute(self):
         """As docs/maintenance.md says."""
         if scenario.REAL:
-            self.cluster.must("recompute", "-force", timeout=120)
+            pc.wait_for("the gap is recorded", lambda: self.cluster.leader().get_json("/recompute")["gaps"], 30)
+            self.cluster.must("recompute", "-force")
             self.assertEqual(self.bad_intervals(), {})
 
     def test_a_lone_node_stops_with_a_warning_and_its_gap_is_recorded(self):
