@@ -203,7 +203,7 @@ almanac_scenario(verification_test TIMEOUT 900 FAKE release REAL release FAKE_PR
 almanac_scenario(wide_test TIMEOUT 900 FAKE all REAL release)
 # The fake computes no continuous queries.
 almanac_scenario(loopback_address_test TIMEOUT 300 FAKE all REAL release)
-almanac_scenario(ordinary_life_test TIMEOUT 1500 REAL release)
+almanac_scenario(ordinary_life_test TIMEOUT 1500 REAL release ARGS --gateways)
 
 # sweeps/
 # The faults are injected into a real node's system calls.

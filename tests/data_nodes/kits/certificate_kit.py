@@ -19,7 +19,8 @@ def self_signed(directory: str, days: int = 30, names: str = "IP:127.0.0.1") -> 
 def cross_signed(directory: str, intermediate_days: int) -> tuple[str, str, str]:
     """Returns a chain, its key and its root. The chain ends with an expired certificate for the root's key."""
     def issue(name: str, subject: str, days: int, issuer: str = "") -> str:
-        extension = "subjectAltName=IP:127.0.0.1" if subject == "leaf" else "basicConstraints=CA:true"
+        extension = ("subjectAltName=IP:127.0.0.1" if subject == "leaf"
+                     else "basicConstraints=critical,CA:true -addext keyUsage=critical,keyCertSign")
         key = (f"-key {subject}.key" if name != subject
                else f"-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout {name}.key")
         signer = f"-CA {issuer}.pem -CAkey {issuer}.key" if issuer else f"-key {name}.key"

@@ -13,6 +13,7 @@ import random
 import threading
 import time
 import unittest
+from pathlib import Path
 
 import operator_kit as kit
 import querier_kit
@@ -210,6 +211,8 @@ class LeaderChanges(Hosts, unittest.TestCase):
         self.begin(3)
         self.x.kill()
         self.y.write(DATABASE, lines(range(1, 101)))
+        # The node responds before it has queued the write. An empty queue has eight bytes.
+        pc.wait_for("a queue", lambda: any(file.stat().st_size > 8 for file in Path(self.y.root).glob("hh/*/*/*")))
         self.y.kill()
         self.x.start()
         self.wait_status(f"may still wait on {self.y.tcp}")
@@ -252,6 +255,8 @@ class LeaderChanges(Hosts, unittest.TestCase):
         time.sleep(2)
         self.sender.write(DATABASE, f"other v=1i {START + 1}")  # It meets a dead connection.
         pc.wait_for("a queue for y", self.sender.handoff_queues)
+        for server in self.cluster.nodes:  # Without a leader, each answers from its last probe.
+            self.assertEqual(pc.request(server.http, "GET", f"/data-ready?node={self.y.tcp}")[0], 200)
         leader = self.cluster.leader()
         leader.kill()
         for _ in range(100):
