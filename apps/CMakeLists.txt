@@ -32,9 +32,10 @@ almanac_program(influxd-ctl SOURCES influxd_ctl/main.cc DEPS almanac_ctl)
 add_library(almanac_built_in_lookups OBJECT EXCLUDE_FROM_ALL built_in_lookups.cc)
 add_library(almanac_static_start OBJECT EXCLUDE_FROM_ALL influxd_meta/static_start.cc)
 set_property(TARGET almanac_built_in_lookups almanac_static_start APPEND PROPERTY COMPILE_OPTIONS ${ALMANAC_WARNINGS})
-# The hosts' libstdc++ is older than the compiler's, so the programs that are shipped bring their own.
+# The hosts' libstdc++ is older than the compiler's, so the programs that are shipped bring their own. Its std::format
+# needs one function that Debian 12's libgcc_s lacks. -static-libgcc would add a second unwinder beside that of the shared libraries.
 set_property(TARGET influxd-meta influxd-ctl influxd-gateway APPEND PROPERTY LINK_OPTIONS
-             $<$<AND:$<CONFIG:Release>,$<CXX_COMPILER_ID:GNU>>:-static-libstdc++>)
+             "$<$<AND:$<CONFIG:Release>,$<CXX_COMPILER_ID:GNU>>:-static-libstdc++;-Wl,--undefined=__extendbfsf2;-lgcc>")
 if(ALMANAC_STATIC_ROOT)
   target_link_libraries(influxd-meta PRIVATE almanac_static_start)
   target_link_options(influxd-meta PRIVATE LINKER:--wrap=_dl_non_dynamic_init)

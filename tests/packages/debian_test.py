@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Debian packages, alone and beside a stand-in for the reference's package, which owns three of the same paths."""
 import os
+import platform
 import re
 import stat
 import sys
@@ -76,6 +77,13 @@ class Packages(unittest.TestCase):
         self.root.dpkg("--purge", *OURS)
         self.assertEqual((path / "var/lib/influxdb/meta/node.json").read_text(), "state")
         self.assertEqual((path / "var/lib/dpkg/diversions").read_text(), "")
+
+    def test_the_programs_start_with_the_libraries_of_the_system_instead_of_the_compilers(self):
+        self.root.dpkg("-i", *self.ours)
+        libraries = f"LD_LIBRARY_PATH=/usr/lib/{platform.machine()}-linux-gnu"
+        for program in ("influxd-meta", "influxd-ctl", "influxd-gateway"):
+            path = self.root.path / "usr/bin" / program
+            self.assertIn("almanac", scratch_root.run("env", libraries, path, "version"))
 
     def groups_of_our_files(self):
         return {(self.root.path / path).stat().st_gid for path in (CONFIG, "var/lib/influxdb", "var/lib/influxdb/meta")}
