@@ -155,7 +155,7 @@ class Move(kit.SiteTest):
         self.assertIn("resampled", str(admin.query("SHOW CONTINUOUS QUERIES", "db1")))
         policy, _ = admin.query("SHOW RETENTION POLICIES ON telegraf", "db1")[0]["values"]
         self.assertEqual(policy[1], "0s")
-        self.assertEqual(self.ask("placement", "-db", "telegraf")["databases"][0]["replicas"], [2])
+        self.assertEqual(self.ask("placement -db telegraf")["databases"][0]["replicas"], [2])
         pc.wait_for("the status is ok", lambda: not self.admin.attempt("influxd-ctl status").returncode, 120, 1)
         self.assertEqual(self.ask("status")["notes"], [])
 

@@ -45,9 +45,10 @@ class CutHandoff(unittest.TestCase):
             return file.stat().st_size
         for day, replaced in enumerate(replaced_bytes):
             self.write(day, 1)
-            record = pc.wait_for("a queue", lambda day=day: size(day), 10) - 8
+            record = pc.wait_for("a record", lambda day=day: max(size(day) - 8, 0), 10)
             # A queue ends with a footer of eight bytes. The retry begins at that place in the page that was filled.
             self.write(day, 2, "x" * (PAGE + 92 + replaced - 3 * record))
+            pc.wait_for("the next record", lambda day=day, record=record: size(day) > record + 8, 10)
         with (self.queues / "foreign").open("wb", buffering=0) as file, contextlib.suppress(OSError):
             while file.write(bytes(PAGE)):
                 pass
@@ -74,24 +75,25 @@ class CutHandoff(unittest.TestCase):
 
     def test_no_position_of_the_cut_crashes_a_node(self):
         # A record has 161 bytes. The sender does not send one that is cut within its first 20.
-        replaced = range(9, 142)
+        replaced = [count for count in range(9, 142) if count != 19]
         self.begin(len(replaced))
         self.cut(replaced)
         self.target.start()
-        # After one cut, the next byte is the point's length, 141, on which the sender would crash. That queue waits.
-        waiting = {replaced.index(19) + 1}
-
-        def have_others_ended():
-            if (left := {shard for _, shard in self.sender.handoff_queues()}) != waiting:
-                raise ValueError(sorted(replaced[shard - 1] for shard in left))
-            return True
-        pc.wait_for("the other queues end", have_others_ended, 30, 0.5)
+        pc.wait_for("the queues end", lambda: not self.sender.handoff_queues(), 60, 0.5)
         self.assertEqual([node.alive() for node in (self.sender, self.target)], [True, True])
         self.assertGreater(self.target.gateway.refusals("damaged-write"), 120)
-        wait_status(self.cluster, "both are reported",
-                    lambda found: {"handoff-dropped", "handoff-stalled"} <= codes(found), 120)
-        self.set_queues_aside()
+        wait_status(self.cluster, "it is reported", lambda found: "handoff-dropped" in codes(found), 120)
         self.assert_healed(len(replaced))
+
+    def test_a_queue_waits_if_its_sender_would_crash(self):
+        """After this cut, the next byte is the point's length, 141, which the sender takes for a negative one."""
+        self.begin(1)
+        self.cut([19])
+        self.target.start()
+        wait_status(self.cluster, "it is reported", lambda found: "handoff-stalled" in codes(found), 120)
+        self.assertEqual([node.alive() for node in (self.sender, self.target)], [True, True])
+        self.set_queues_aside()
+        self.assert_healed(1)
 
     def test_the_status_names_the_sender(self):
         self.begin(1)

@@ -36,6 +36,7 @@ class Moves:
 
     def wave(self, count: int, fault: Fault | None = None) -> None:
         """Moves `count` shards at once. The fault follows the last of them, and hits the others wherever they are."""
+        pc.wait_for("the loads have created their shards", lambda: all(map(self.cluster.shards, DATABASES)))
         shards = [item for name in DATABASES for item in self.cluster.shards(name).items()]
         leader, jobs = self.cluster.leader(), []
         for shard, owners in self.random.sample(shards, count):

@@ -44,6 +44,7 @@ class ThreeHosts(Hosts, unittest.TestCase):
                     30, 0.5)
         settings = dataclasses.replace(retrying_every(retry_seconds), continuous_query_interval="1s")
         self.x, self.y, self.off = self.cluster.join_data(3, settings)
+        self.cluster.let_the_leader_see()  # Earlier results would precede the gateways' first reports of deletes.
         self.cluster.create_database(DATABASE, 2)
         self.cluster.create_database(PAIR, 2)
         self.cluster.must("placement", "together", "-db", PAIR, "-on", f"{self.x.tcp},{self.y.tcp}")
@@ -272,6 +273,8 @@ class TwoNodes(querier_kit.QuerierCase):
         removed = self.cluster.ctl("remove-data", "-force", off.tcp)
         print(removed.stdout, removed.stderr, flush=True)
         self.assertEqual(removed.returncode, 0)
+        wait_status(self.cluster, "a lone node only warns", lambda found: "recompute them with -force" in str(found))
+        self.cluster.must("recompute", "-force")
         wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok", 90, 1)
         self.assertGreaterEqual(x.query("SELECT count(v) FROM live", "db")[0]["count"], points)
 

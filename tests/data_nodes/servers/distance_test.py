@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import unittest
+from pathlib import Path
 
 import scenario
 import site_kit
@@ -73,10 +74,11 @@ class Costs(unittest.TestCase):
     def test_status_and_a_backup_where_the_handshakes_take_most_of_a_second(self):
         cluster = self.begin()
         cluster.spread_out(Link(340))
-        folder = os.path.join(cluster.root, "backup")
+        folder, password = os.path.join(cluster.root, "backup"), Path(cluster.root, "password")
+        password.write_text(site_kit.ADMIN[1])
         done = subprocess.run(
             [*cluster.nodes[0].prefix, os.path.join(cluster.bin_dir, "influxd-ctl"), "-bind", cluster.nodes[0].http,
-             *pc.CTL_FLAGS, "backup", folder],
+             *pc.CTL_FLAGS, "backup", "-data-user", site_kit.ADMIN[0], "-data-pwd-file", str(password), folder],
             env=pc.CTL_ENVIRONMENT, capture_output=True, text=True, timeout=pc.patiently(40))
         self.assertEqual(done.returncode, 0, done)
         status_kit.wait_status(cluster, "the status is OK", lambda found: found["verdict"] == "ok")

@@ -95,7 +95,7 @@ class Metrics(unittest.TestCase):
             pc.wait_for("the figures of the running node",
                         lambda: wide_kit.metrics(cluster).get('almanac_database_series{database="whole"}'), 30, 0.2)
             names = wide_kit.metrics(cluster)
-            self.assertEqual([name for name in names if "split" in name], [])
+            self.assertEqual([name for name in names if "split" in name and "cluster_reason" not in name], [])
             sizes = [name for name in names if name.startswith("almanac_data_node_bytes")]
             self.assertEqual([kept.tcp in name for name in sizes], [True])
             stopped.start()

@@ -44,7 +44,7 @@ constexpr Bug kBugs[] = {
     {"SnapshotWithoutSessions", "a snapshot omits the ids of applied commands", 1},
     // Leases.
     {"ClusterTimeFromWallClock", "leases expire by the leader's wall clock", 1},
-    {"LeaseTakenAway", "a held lease is granted to another node", 4},
+    {"LeaseTakenAway", "a held lease is granted to another node", 20},
     {"LeaseNeverRenewed", "lease renewals are acknowledged but not logged", 1},
     {"TokenHandedOn", "a new lease holder gets the previous fencing token", 1},
     // Membership.
@@ -54,7 +54,7 @@ constexpr Bug kBugs[] = {
     {"RemovedStaysListed", "a removed server stays in the metadata", 1},
     {"RemovalLeftHalfDone", "a new leader does not resume a removal", 25},
     {"AloneMeansRemoved", "an isolated member concludes that it was removed", 1},
-    {"NewcomerUnheard", "a lagging member ignores a newly joined leader", 76},
+    {"NewcomerUnheard", "a lagging member ignores a newly joined leader", 44},
     {"PromotedBeforeCaughtUp", "a learner becomes a voter before it has caught up", 0,
      "AdmissionTest.IsAskedToHoldItsMembershipBeforeItIsPromoted"},
     // Shard jobs.
