@@ -99,7 +99,7 @@ TEST_F(ResultGaps, IncludeTheResultsThatReadBackAndThoseOfReaders) {
   Create("a-hourly", "max(d) INTO db.rp.peaks FROM db.rp.rates GROUP BY time(30m)");
   Create("rates", "derivative(sum(v)) AS d INTO db.rp.rates FROM db.rp.m GROUP BY time(10m)");
   EXPECT_EQ(Open(Stage::kPoints, 22, 24), "a-hourly 0-30; rates 20-40; ");
-  EXPECT_EQ(Run(), "rates 20-30; a-hourly 0-30; rates 30-40; a-hourly 30-60; ");
+  EXPECT_EQ(Run(), "rates 20-30; rates 30-40; a-hourly 0-30; a-hourly 30-60; ");
 }
 
 TEST_F(ResultGaps, LeaveOutWhatPrecedesADeleteEvenInTheMiddleOfTheirRun) {
