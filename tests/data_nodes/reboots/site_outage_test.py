@@ -177,8 +177,9 @@ class ThreeHosts(Hosts, unittest.TestCase):
         print(self.operator.screen(), flush=True)
         self.assertIn("`remove-data -force`, which gives up those writes", text_of(self.cluster))
         began = time.monotonic()
+        # The restart of only a gateway counts as a DELETE, so the gaps before it need -force.
         self.operator.finish({DATABASE: self.spread, PAIR: lines(range(self.written))},
-                             consents=("remove-data", "remove-meta"))
+                             consents=("remove-data", "remove-meta", "recompute"))
         print(f"the advice has ended the incident after {time.monotonic() - began:.0f} s", flush=True)
 
     def test_two_of_three_hosts_return(self):
