@@ -49,7 +49,9 @@ class GatewayDeletes : public ::testing::Test {
     return Empty(conversation_->to_asker());
   }
   Entries Reported() {
-    return wire::ParseDeleteReport(FormatDeleteReport(log_.Report(clock_.Now())))->entries;
+    return wire::ParseDeleteReport(FormatDeleteReport(log_.Report(clock_.Now())))
+        .value_or(wire::DeleteReport())
+        .entries;
   }
 
   const std::string success_{"\x04\0\0\0\0\0\0\0\x02\x08\0", 11};

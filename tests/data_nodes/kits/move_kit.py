@@ -36,7 +36,6 @@ class Moves:
 
     def wave(self, count: int, fault: Fault | None = None) -> None:
         """Moves `count` shards at once. The fault follows the last of them, and hits the others wherever they are."""
-        pc.wait_for("the loads have created their shards", lambda: all(map(self.cluster.shards, DATABASES)))
         shards = [item for name in DATABASES for item in self.cluster.shards(name).items()]
         leader, jobs = self.cluster.leader(), []
         for shard, owners in self.random.sample(shards, count):
@@ -96,7 +95,7 @@ def under_load(cluster: scenario.Cluster, pause: float = 0.25) -> Iterator[Moves
     """Forms the cluster with three data nodes of both index types, each of which takes current and late points."""
     for server in cluster.nodes:
         server.environment["INFLUXDB_SHARDS_MOVE_GRACE"] = "1s"
-    cluster.form()
+    cluster.form().place_as_the_reference()  # form() omits that for a server with a planted bug.
     nodes = [*cluster.join_data(2, data_node.Settings(quick_handoff=True, index="tsi1")),
              *cluster.join_data(1, data_node.Settings(quick_handoff=True, index="inmem"))]
     with contextlib.ExitStack() as stack:
