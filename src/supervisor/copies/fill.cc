@@ -23,9 +23,12 @@ constexpr int kFillJoinsMax = 4;
 /// A value that clients overwrite more often than this gets its last value from one of them.
 constexpr int kFillCorrectionsMax = 8;
 
+/// A node's clock can be behind the clients'.
+std::int64_t FilesSince(std::int64_t time) { return ClampedSum(time, -kFillMinute); }
+
 class GapFill {
  public:
-  GapFill(const Operation& operation, const Pair& pair, const FillRange& range)
+  GapFill(Operation& operation, const Pair& pair, const FillRange& range)
       : operation_(operation),
         pair_(pair),
         range_(range),
@@ -54,12 +57,14 @@ class GapFill {
     friend bool operator==(const Newer&, const Newer&) = default;
   };
 
+  Status Scan(Side side) { return copies_[side].Scan(Evidence::kWhole); }
+
   Attempt<> JoinUntilDone() {
-    if (const Status scanned = copies_.source.Scan(Evidence::kWhole); !scanned) {
+    if (const Status scanned = Scan(Side::kSource); !scanned) {
       return FirstReadFailure(scanned.error());
     }
     if (copies_.source.files().empty()) return {};
-    Status scanned = copies_.destination.Scan(Evidence::kWhole);
+    Status scanned = Scan(Side::kDestination);
     Side side = Side::kDestination;
     for (int joins = 1; scanned; ++joins) {
       Attempt<> step = ReachBack().and_then([this] { return Join(); });
@@ -68,7 +73,7 @@ class GapFill {
       const bool is_gone =
           side == Side::kSource || copies_.destination.reader().streams().TakeFileGoneFlag();
       if (step || !is_gone || joins == kFillJoinsMax) return step;
-      scanned = copies_[side].Scan(Evidence::kWhole);
+      scanned = Scan(side);
     }
     return ReadFailure(scanned.error(), side);
   }
@@ -87,8 +92,13 @@ class GapFill {
       const Status read = VisitKeys(copies_.source.reader().streams(), file, see_key);
       if (!read) return ReadFailure(read.error(), Side::kSource);
     }
-    times_.first =
-        std::min(times_.first, std::max(ClampedSum(newest, -kFillMinute), *range_.earliest));
+    const std::int64_t since = std::max(ClampedSum(newest, -kFillMinute), *range_.earliest);
+    if (since >= times_.first) return {};
+    times_.first = since;
+    operation_.files_since = FilesSince(since);
+    for (const Side side : kBothSides) {
+      if (const Status scanned = Scan(side); !scanned) return ReadFailure(scanned.error(), side);
+    }
     return {};
   }
 
@@ -207,7 +217,7 @@ class GapFill {
     return unless_partial(writer_.Flush());
   }
 
-  const Operation& operation_;
+  Operation& operation_;
   const Pair& pair_;
   const FillRange& range_;
   tsm::TimeRange times_;
@@ -222,8 +232,7 @@ class GapFill {
 
 MergeReport FillGap(const Operation& operation, const Pair& pair, const FillRange& range) {
   Operation recent = operation;
-  // A node's clock can be behind the clients'.
-  recent.files_since = ClampedSum(range.since, -kFillMinute);
+  recent.files_since = FilesSince(range.since);
   return GapFill(recent, pair, range).Run();
 }
 

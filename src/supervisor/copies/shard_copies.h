@@ -96,8 +96,8 @@ enum class Mode : std::uint8_t {
 };
 
 /// Limits a merge to a *fill*: it adds the source's values of these times that the destination
-/// lacks, and replaces none but its own. It reads only files that were written since `since`, has
-/// no stream confirmed, and so proves nothing.
+/// lacks, and replaces none but its own. It reads only files that were written since those times,
+/// has no stream confirmed, and so proves nothing.
 struct FillRange {
   std::int64_t since = 0;  ///< In Unix nanoseconds, as the other times.
   std::int64_t until = 0;  ///< Inclusive.
