@@ -34,13 +34,24 @@ void OpenSockets::Attach(CURL* easy) {
 bool OpenSockets::IsOver(int local_port, const HostPort& peer) {
   const auto address = ParseNumeric(peer);
   if (!address) return false;
-  for (auto& [socket, use] : uses_) {
-    if (use.peer != address->ToString()) continue;
-    const auto local = LocalAddress(socket);
-    if (local && local->port() == local_port)
-      return std::exchange(use.is_used, true) && HasNews(socket);
+  LookUpPorts();
+  const Ends ends{local_port, address->ToString()};
+  const auto found = by_ends_.lower_bound({ends, 0});
+  return found != by_ends_.end() && found->first == ends && !used_.insert(found->second).second &&
+         HasNews(found->second);
+}
+
+// A socket gets its port when libcurl connects it, after Open().
+void OpenSockets::LookUpPorts() {
+  for (auto next = by_ends_.begin(); next != by_ends_.end() && next->first.first == 0;) {
+    const auto entry = next++;
+    const auto local = LocalAddress(entry->second);
+    if (!local || local->port() == 0) continue;
+    Ends& ends = ends_.at(entry->second);
+    ends.first = local->port();
+    by_ends_.emplace(ends, entry->second);
+    by_ends_.erase(entry);
   }
-  return false;
 }
 
 curl_socket_t OpenSockets::Open(void* self, curlsocktype /*purpose*/, curl_sockaddr* address) {
@@ -48,12 +59,15 @@ curl_socket_t OpenSockets::Open(void* self, curlsocktype /*purpose*/, curl_socka
   if (socket < 0) return CURL_SOCKET_BAD;
   SetUserTimeout(socket, kUnacknowledgedMax);
   const SocketAddress peer(&address->addr, address->addrlen);
-  static_cast<OpenSockets*>(self)->uses_.emplace(socket, Use{peer.ToString()});
+  auto& sockets = *static_cast<OpenSockets*>(self);
+  sockets.by_ends_.emplace(sockets.ends_[socket] = {0, peer.ToString()}, socket);
   return socket;
 }
 
 int OpenSockets::Close(void* self, curl_socket_t socket) {
-  static_cast<OpenSockets*>(self)->uses_.erase(socket);
+  auto& sockets = *static_cast<OpenSockets*>(self);
+  if (auto ends = sockets.ends_.extract(socket)) sockets.by_ends_.erase({ends.mapped(), socket});
+  sockets.used_.erase(socket);
   return ::close(socket);
 }
 

@@ -10,6 +10,8 @@
 #include <string>
 
 #include <curl/curl.h>
+#include <set>
+#include <utility>
 
 #include "base/os/socket.h"
 
@@ -33,11 +35,14 @@ class OpenSockets {
   static curl_socket_t Open(void* self, curlsocktype purpose, curl_sockaddr* address);
   static int Close(void* self, curl_socket_t socket);
 
-  struct Use {
-    std::string peer;  ///< As SocketAddress::ToString() has it.
-    bool is_used = false;
-  };
-  std::map<curl_socket_t, Use> uses_;
+  /// The local port, which is 0 until it has been looked up, and the peer's address as text.
+  using Ends = std::pair<int, std::string>;
+
+  void LookUpPorts();
+
+  std::map<curl_socket_t, Ends> ends_;
+  std::set<std::pair<Ends, curl_socket_t>> by_ends_;
+  std::set<curl_socket_t> used_;
 };
 
 }  // namespace almanac::http
