@@ -91,7 +91,9 @@ class OrderWatch {
   CommandResult Await(const CommandFlags& flags) {
     Invocation& invocation = client_.invocation();
     const Clock& clock = invocation.environment().clock;
-    const std::string stop = "the leader continues; to stop it, repeat the command with -accept";
+    const std::string how_to_stop = std::string("to stop it, repeat the command with -accept") +
+                                    (flags.force ? " in place of -force" : "");
+    const std::string stop = "the leader continues; " + how_to_stop;
     const InterruptNote note(invocation, stop);
     const Duration patience = flags.wait > Duration() ? flags.wait : kRecomputePatience;
     CommandResult result;
@@ -115,7 +117,7 @@ class OrderWatch {
     if (!gaps_.empty()) PrintGaps(gaps_, flags, invocation.out());
     if (result && is_blocked_)
       return NewError({false, "the recomputation cannot continue, for the listed reason",
-                       "the leader keeps trying; to stop it, repeat the command with -accept"});
+                       "the leader keeps trying; " + how_to_stop});
     return result ? FailForLeftOut(gaps_) : result;
   }
 

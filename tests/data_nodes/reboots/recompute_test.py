@@ -67,6 +67,17 @@ class OnRequest(gap_kit.GapCase):
         self.cluster.must(*words, "-force")
         self.assertEqual(self.rows("daily"), [48, 50, 48])
 
+    def test_the_printed_advice_stops_a_forced_order(self):
+        node, _ = self.begin(2)
+        node.write("db", [f"m v=1i {time.time_ns() - minute * 60 * SECOND}" for minute in range(20000)])
+        node.query("CREATE CONTINUOUS QUERY sums ON db BEGIN SELECT sum(v) INTO sums FROM m GROUP BY time(1m) END")
+        words = ("recompute", "-query", "sums", "-start", "14d")
+        self.assertIn("with -accept in place of -force", self.cluster.ctl(*words, "-force", "-wait", "1s").stderr)
+        self.assertIn("Accepted", self.cluster.must(*words, "-accept"))
+        time.sleep(5)
+        self.assertEqual(self.cluster.answer("recompute", "-dry-run")["gaps"], [])
+        self.assertLess(len(self.rows("sums")), 19000)
+
     def test_a_delete_ends_a_forced_order_and_a_dropped_shard_is_gone(self):
         node, _ = self.begin(2)
         node.query("CREATE DATABASE other")
