@@ -177,7 +177,8 @@ class Reports(Case):
                 volume_kit.write_to_all(node, range(16 * number))
             self.cluster.wait_for_count(DATABASE, 16 * number)
             self.assert_reported(gated, status_line)
-            self.assertEqual("gateway.md#limits" in self.cluster.must("placement"), len(gated) == 2)
+            for words in ((), ("spread", "-force", "-dry-run")):
+                self.assertEqual("gateway.md#limits" in self.cluster.must("placement", *words), len(gated) == 2)
 
     def test_a_plan_warns_of_empty_results_only_if_a_node_has_no_gateway(self):
         self.cluster = self.enterContext(kit.Cluster(1))

@@ -86,7 +86,8 @@ boost::json::object DatabasePlacementJson(const model::Cluster& cluster,
 
 /// Describes the database `only`, or all databases if it is empty. It visits all their shard
 /// groups.
-boost::json::object PlacementJson(const model::Cluster& cluster, const std::string& only) {
+boost::json::object PlacementJson(const model::Cluster& cluster,
+                                  const supervisor::CensusReport& census, const std::string& only) {
   const model::PlacementRules& rules = model::RulesOf(cluster);
   TcpAddresses addresses;
   for (const model::Node& node : cluster.public_state().data_nodes->nodes) {
@@ -104,9 +105,11 @@ boost::json::object PlacementJson(const model::Cluster& cluster, const std::stri
     }
     databases.push_back(std::move(entry));
   });
-  return {{"default", model::Name(rules.ClusterRule())},
-          {"min-replicas", rules.MinReplicasOf("")},
-          {"databases", std::move(databases)}};
+  boost::json::object out{{"default", model::Name(rules.ClusterRule())},
+                          {"min-replicas", rules.MinReplicasOf("")},
+                          {"databases", std::move(databases)}};
+  if (census.HasAllGateways()) out["all-gateways"] = true;
+  return out;
 }
 
 /// Lists the nodes that accept new shards, each with the size up to which a restore may fill it.
@@ -208,7 +211,8 @@ void StorePlacementChange(const CallPtr& call, const Change& command, bool is_dr
     applied = {context.store.view()->cluster, done->outcome, done->index};
   }
   if (!applied.outcome.ok()) return call->Fail(409, applied.outcome.error);
-  boost::json::object out = PlacementJson(*applied.next, command.database);
+  boost::json::object out =
+      PlacementJson(*applied.next, *context.data.census.report(), command.database);
   out["dry-run"] = is_dry_run;
   out["stored"] = applied.outcome.value != 0;
   call->Json(boost::json::serialize(out));
@@ -222,9 +226,8 @@ void ShowPlacement(const CallPtr& call) {
   if (!parameters.Accept()) return;
   OnBulkWorker(call, [call, database = std::move(database)] {
     const auto cluster = call->context().store.view()->cluster;
-    boost::json::object out = PlacementJson(*cluster, database);
     const auto census = call->context().data.census.report();
-    if (census->HasAllGateways()) out["all-gateways"] = true;
+    boost::json::object out = PlacementJson(*cluster, *census, database);
     out["possible-homes"] =
         PossibleHomesJson(*cluster, *census, call->context().observed.health.capacity_percent);
     call->Json(boost::json::serialize(out));
