@@ -82,7 +82,7 @@
         src: "{{ item }}"
         dest: /usr/local/bin/{{ item | basename }}
         mode: "0755"
-      loop: "{{ compared.tools }}"
+      loop: "{{ compared.tools | default([]) }}"
 
     - name: Start the meta servers
       almanac.cluster.host:
