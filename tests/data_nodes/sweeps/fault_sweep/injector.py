@@ -134,12 +134,11 @@ class Injector:
 
 def why_unavailable() -> str:
     """Empty if this kernel lets a test fail a call of its child."""
+    if [int(number) for number in re.findall(r"\d+", os.uname().release)[:2]] < [5, 5]:
+        return "the kernel does not continue a filtered call; that needs Linux 5.5"
     with tempfile.TemporaryDirectory() as root, Injector(root) as injector:
         injector.watches["probe"] = watch = Watch(Fault(Site("openat", "data/DB"), 1, "EIO", "once"))
         command = [*injector.prefix, sys.executable, "-ISB", "-c", "import sys; open(sys.argv[1])",
                    os.path.join(injector.root, "data", "probe")]
-        try:
-            done = subprocess.run(command, capture_output=True, text=True, timeout=30)
-        except subprocess.TimeoutExpired:
-            return "the kernel does not continue a filtered call; that needs Linux 5.5"
+        done = subprocess.run(command, capture_output=True, text=True, timeout=30)
     return "" if watch.is_reached else f"cannot fail the file calls of a child process: {done.stderr.strip()}"

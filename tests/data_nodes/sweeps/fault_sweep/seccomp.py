@@ -101,7 +101,8 @@ def _main() -> None:
             listener = _install()
         except OSError as error:
             sys.exit(str(error))
-        socket.send_fds(channel, [b"listener"], [listener])
+        # Until the listener is sent, a filtered call waits forever, and socket.send_fds() imports a module.
+        channel.sendmsg([b"listener"], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, struct.pack("i", listener))])
     os.close(listener)
     os.execv(sys.argv[2], sys.argv[2:])
 
