@@ -38,7 +38,7 @@ class Routine(release.Case):
         self.note(f"{name}: {step}")
         with self.subTest(name):
             self.assertTrue(step.writes and step.counts)
-            self.assertEqual([step.failed_writes[:9], step.failed_counts[:9], step.low_counts[:9]], [[], [], []])
+            self.assertFalse(step.failed_writes[:9] + step.failed_counts[:9] + step.low_counts[:9])
 
     def wait_jobs(self, kind):
         def are_done():

@@ -368,9 +368,9 @@ class DataNode:
         return bool(pc.wait_for(f"{self.name} flushes shard {shard}", outcome, 30, 0.1) == "flushed")
 
     @contextlib.contextmanager
-    def upload(self, shard: int) -> Iterator[socket.socket]:
+    def upload(self, shard: int, address: str = "") -> Iterator[socket.socket]:
         """A connection that takes a tar for an existing copy. Leaving the block waits until the node closes it."""
-        with self._connect(60) as connection:
+        with self._connect(60, address) as connection:
             connection.sendall(shard_rpc.UPLOAD + struct.pack(">Q", shard))
             yield connection
             with contextlib.suppress(ConnectionResetError):
@@ -429,8 +429,8 @@ class DataNode:
             raise RequestError(0, fields[error_field].decode("utf-8", "replace"))
         return fields
 
-    def _connect(self, timeout: float) -> socket.socket:
-        host, port = self.tcp.rsplit(":", 1)
+    def _connect(self, timeout: float, address: str = "") -> socket.socket:
+        host, port = (address or self.tcp).rsplit(":", 1)
         connection = socket.create_connection((host, int(port)), timeout)
         return _trusting_context().wrap_socket(connection) if self.settings.tcp_tls else connection
 

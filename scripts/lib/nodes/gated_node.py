@@ -50,7 +50,7 @@ class Gateway:
 
     def __init__(self, bin_dir: str, node: DataNode) -> None:
         self._program, self._node = os.path.join(bin_dir, "influxd-gateway"), node
-        self._listen, self._to_node, self._metrics = (f"{pc.LOOPBACK}:{pc.free_port()}" for _ in range(3))
+        self._listen, self.to_node, self._metrics = (f"{pc.LOOPBACK}:{pc.free_port()}" for _ in range(3))
         self.name = node.name + "-gateway"
         # It is outside the node's directory, which tests fill and replace.
         self.log = Path(node.root).with_name(self.name + ".log")
@@ -61,7 +61,7 @@ class Gateway:
         """The node must have been started before, because that writes the configuration file."""
         if self._redirected != self._node.tcp:
             self.remove()
-            _change_route("add", self._to_node, self._node.tcp)
+            _change_route("add", self.to_node, self._node.tcp)
         self._launch()
         if not self._redirected:
             _change_route("add", self._node.tcp, self._listen)
@@ -70,7 +70,7 @@ class Gateway:
     def _launch(self, *prefix: str) -> None:
         environment = {name: value for name, value in os.environ.items() if not name.startswith("INFLUXDB_")}
         command = [*prefix, self._program, "run", "-config", os.path.join(self._node.root, "influxdb.conf"),
-                   "-listen", self._listen, "-node", self._to_node, "-metrics", self._metrics]
+                   "-listen", self._listen, "-node", self.to_node, "-metrics", self._metrics]
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             start_new_session=True, env=environment)
@@ -79,7 +79,7 @@ class Gateway:
     def remove(self) -> None:
         if self._redirected:
             _change_route("delete", self._redirected)
-            _change_route("delete", self._to_node)
+            _change_route("delete", self.to_node)
             self._redirected = ""
         self.kill()
 

@@ -40,7 +40,7 @@ _REDIRECT = """table ip gateway {
 class _HostGateway(gated_node.Gateway):
     def start(self) -> None:
         host, prefix = self._node.settings.host, self._node.settings.prefix
-        self._listen, self._to_node, self._metrics = f"{host}:8087", self._node.tcp, f"{host}:8085"
+        self._listen, self.to_node, self._metrics = f"{host}:8087", self._node.tcp, f"{host}:8085"
         self._launch(*prefix)
         subprocess.run([*prefix, "nft", "-f", "-"], input=_REDIRECT % self._listen, text=True, check=True, timeout=60)
 

@@ -279,6 +279,10 @@ class Reboot(unittest.TestCase):
         def burst():
             with concurrent.futures.ThreadPoolExecutor(30) as writers:
                 list(writers.map(lambda number: request("/write", f"burst,n={number} v=1", db="db"), range(30)))
+
+        def is_ok_but_for_gaps(found):
+            """Without gateways, the operator decides on the gap that a pause leaves."""
+            return "Nothing to do" in self.cluster.must("recompute", "-accept") and found["verdict"] == "ok"
         self.downtime = dict.fromkeys(DOWNTIME, 10)
         client, first_interval = self.begin()
         for _ in range(3):
@@ -287,7 +291,7 @@ class Reboot(unittest.TestCase):
             time.sleep(15)
             holder.resume()
             self.cluster.must("maintenance", "end", holder.tcp)
-            status_kit.wait_status(self.cluster, "the cluster is ok", lambda found: found["verdict"] == "ok", 90, 1)
+            status_kit.wait_status(self.cluster, "the cluster is ok", is_ok_but_for_gaps, 90, 1)
             self.assertIs(self.holder(), holder)
             # The pause is not planned, so it may delay or fail a write beyond the end of its interval.
             client.failures.clear()

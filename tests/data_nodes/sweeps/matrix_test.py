@@ -91,6 +91,9 @@ def main() -> None:
         sys.exit(f"no cell is named {unknown[0]}; --list prints the names")
     chosen = {name for pattern in options.cell for name in fnmatch.filter(cells.CELLS, pattern)}
     names = [name for name in sorted(chosen) if not options.quick or cells.CELLS[name].is_quick]
+    if options.gateways:
+        # A gateway reports the free space, so the plan refuses the copy that would meet the full disk.
+        names = [name for name in names if cells.CELLS[name].condition.name != "full"]
     if options.half:
         names = names[options.half - 1::2]
     if options.list:

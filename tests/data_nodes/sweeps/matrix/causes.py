@@ -12,6 +12,7 @@ from typing import Any
 
 import disk_kit
 import volume_kit
+from gated_node import GatedNode
 from job_kit import Node, bulk
 from scenario import DAY, pc
 
@@ -94,10 +95,11 @@ def cut_off(world: World, node: Node) -> None:
 
 
 def hang(world: World, node: Node) -> None:
-    """An upload that never ends blocks the node's listing."""
+    """An upload that never ends blocks the node's listing. It avoids the gateway, which would end it."""
     world.harm(node, misleads=True)
     world.stuck.add(node)
-    upload = node.upload(min(world.cluster.shards(world.database_of(node))))
+    address = node.gateway.to_node if isinstance(node, GatedNode) else node.tcp
+    upload = node.upload(min(world.cluster.shards(world.database_of(node))), address)
     connection = upload.__enter__()
     world.endings.append(lambda: (upload, world.restart(node), connection.close()))
     _wait_state(world, node, "hung")
@@ -235,6 +237,9 @@ def begin_shard(world: World, _: Node) -> None:
 
 def queue_handoff(world: World, node: Node) -> None:
     world.harm(node)
+    if node is world.source and world.copies[MAIN] == 1:
+        # A new owner lacks the queued points too, so it is `lagging`.
+        world.withdrawn.add(world.destination)
     world.restart(node, lambda: _write_past(world, node, 200))
 
 
