@@ -75,7 +75,7 @@ class OnRequest(gap_kit.GapCase):
         self.assertIn("with -accept in place of -force", self.cluster.ctl(*words, "-force", "-wait", "1s").stderr)
         self.assertIn("Accepted", self.cluster.must(*words, "-accept"))
         time.sleep(5)
-        self.assertEqual(self.cluster.answer("recompute", "-dry-run")["gaps"], [])
+        self.assertIn("Nothing to do", self.cluster.must("recompute", "-dry-run"))
         self.assertLess(len(self.rows("sums")), 19000)
 
     def test_a_delete_ends_a_forced_order_and_a_dropped_shard_is_gone(self):
