@@ -8,6 +8,8 @@
 
 #include <string>
 
+#include "ctl/arguments.h"
+#include "ctl/command_line/command_flags.h"
 #include "ctl/jobs/job_client.h"
 
 namespace almanac::ctl {
