@@ -238,8 +238,7 @@ def begin_shard(world: World, _: Node) -> None:
 def queue_handoff(world: World, node: Node) -> None:
     world.harm(node)
     if node is world.source and world.copies[MAIN] == 1:
-        # A new owner lacks the queued points too, so it is `lagging`.
-        world.withdrawn.add(world.destination)
+        world.lagging.add(world.destination)
     world.restart(node, lambda: _write_past(world, node, 200))
 
 

@@ -54,7 +54,7 @@ class Clients:
             is_ready, reason = self._world.readiness(node)
         except ledger.ERRORS:
             return True  # The manual tells load balancers to take no response for yes.
-        if not is_ready:
+        if not is_ready and not (reason == "catching-up" and node in self._world.lagging):
             self._report("bystander", node, f"{node.tcp} lost its clients as {reason}")
         return is_ready
 

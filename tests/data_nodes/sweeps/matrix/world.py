@@ -70,6 +70,8 @@ class World:
         self.stuck: set[Node] = set()
         #: Nodes that the operator has taken out of service.
         self.withdrawn: set[Node] = set()
+        #: Nodes that may be `catching-up`, because a job can give them a copy that lacks queued points.
+        self.lagging: set[Node] = set()
         #: Databases with a shard whose owners have all been harmed.
         self.exposed: set[str] = set()
         #: Databases of which a node has mounted an old volume.
