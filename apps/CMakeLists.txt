@@ -34,9 +34,11 @@ add_library(almanac_static_start OBJECT EXCLUDE_FROM_ALL influxd_meta/static_sta
 set_property(TARGET almanac_built_in_lookups almanac_static_start APPEND PROPERTY COMPILE_OPTIONS ${ALMANAC_WARNINGS})
 # The hosts' libstdc++ is older than the compiler's, so the programs that are shipped bring their own. Its std::format
 # needs one function that Debian 12's libgcc_s lacks. -static-libgcc would add a second unwinder beside that of the shared libraries.
-set_property(TARGET influxd-meta influxd-ctl influxd-gateway APPEND PROPERTY LINK_OPTIONS
-             "$<$<AND:$<CONFIG:Release>,$<CXX_COMPILER_ID:GNU>>:-static-libstdc++;-Wl,--undefined=__extendbfsf2;-lgcc>")
-if(ALMANAC_STATIC_ROOT)
+# In a static link, -static-libstdc++ would make the linker take the shared forms of the libraries that follow.
+if(NOT ALMANAC_STATIC_ROOT)
+  set_property(TARGET influxd-meta influxd-ctl influxd-gateway APPEND PROPERTY LINK_OPTIONS
+               "$<$<AND:$<CONFIG:Release>,$<CXX_COMPILER_ID:GNU>>:-static-libstdc++;-Wl,--undefined=__extendbfsf2;-lgcc>")
+else()
   target_link_libraries(influxd-meta PRIVATE almanac_static_start)
   target_link_options(influxd-meta PRIVATE LINKER:--wrap=_dl_non_dynamic_init)
   foreach(program influxd-meta influxd-ctl influxd-gateway)
