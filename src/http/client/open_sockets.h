@@ -7,11 +7,11 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
 
 #include <curl/curl.h>
-#include <set>
-#include <utility>
 
 #include "base/os/socket.h"
 
