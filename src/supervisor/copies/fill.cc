@@ -9,6 +9,7 @@
 
 #include "base/numbers.h"
 #include "supervisor/copies/compared_copy.h"
+#include "supervisor/copies/incremental_scan.h"
 #include "supervisor/copies/merge_join.h"
 #include "supervisor/copies/type_check.h"
 #include "supervisor/copies/value_writer.h"
@@ -23,8 +24,10 @@ constexpr int kFillJoinsMax = 4;
 /// A value that clients overwrite more often than this gets its last value from one of them.
 constexpr int kFillCorrectionsMax = 8;
 
-/// A node's clock can be behind the clients'.
-std::int64_t FilesSince(std::int64_t time) { return ClampedSum(time, -kFillMinute); }
+/// The oldest files that a fill from that time on reads. A node's clock can be behind the clients'.
+std::int64_t FilesSince(const FillRange& range, std::int64_t time) {
+  return range.may_conflict ? kSinceAlways : ClampedSum(time, -kFillMinute);
+}
 
 class GapFill {
  public:
@@ -57,14 +60,12 @@ class GapFill {
     friend bool operator==(const Newer&, const Newer&) = default;
   };
 
-  Status Scan(Side side) { return copies_[side].Scan(Evidence::kWhole); }
-
   Attempt<> JoinUntilDone() {
-    if (const Status scanned = Scan(Side::kSource); !scanned) {
+    if (const Status scanned = copies_.source.Scan(Evidence::kWhole); !scanned) {
       return FirstReadFailure(scanned.error());
     }
     if (copies_.source.files().empty()) return {};
-    Status scanned = Scan(Side::kDestination);
+    Status scanned = copies_.destination.Scan(Evidence::kWhole);
     Side side = Side::kDestination;
     for (int joins = 1; scanned; ++joins) {
       Attempt<> step = ReachBack().and_then([this] { return Join(); });
@@ -73,7 +74,7 @@ class GapFill {
       const bool is_gone =
           side == Side::kSource || copies_.destination.reader().streams().TakeFileGoneFlag();
       if (step || !is_gone || joins == kFillJoinsMax) return step;
-      scanned = Scan(side);
+      scanned = copies_[side].Scan(Evidence::kWhole);
     }
     return ReadFailure(scanned.error(), side);
   }
@@ -95,9 +96,11 @@ class GapFill {
     const std::int64_t since = std::max(ClampedSum(newest, -kFillMinute), *range_.earliest);
     if (since >= times_.first) return {};
     times_.first = since;
-    operation_.files_since = FilesSince(since);
+    const std::int64_t files_since = FilesSince(range_, since);
+    if (std::exchange(operation_.files_since, files_since) == files_since) return {};
     for (const Side side : kBothSides) {
-      if (const Status scanned = Scan(side); !scanned) return ReadFailure(scanned.error(), side);
+      const Status scanned = copies_[side].Scan(Evidence::kWhole);
+      if (!scanned) return ReadFailure(scanned.error(), side);
     }
     return {};
   }
@@ -232,7 +235,7 @@ class GapFill {
 
 MergeReport FillGap(const Operation& operation, const Pair& pair, const FillRange& range) {
   Operation recent = operation;
-  recent.files_since = FilesSince(range.since);
+  recent.files_since = FilesSince(range, range.since);
   return GapFill(recent, pair, range).Run();
 }
 

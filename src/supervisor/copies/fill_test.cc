@@ -114,6 +114,17 @@ TEST_F(FillTest, ReplacesNoValueInTheOlderFilesThatItReachesBackTo) {
   EXPECT_EQ(d_.copy->Values(), Union(own, Integers(kFilledKey, 10, 10)));
 }
 
+TEST_F(FillTest, ReplacesNoValueThatWasWrittenLongBeforeItsTimeIfTheCopiesMayConflict) {
+  constexpr std::int64_t kHour = 3'600'000'000'000;
+  s_.copy = std::make_unique<MemoryCopy>(MemoryCopy{.now_ns = 0});
+  d_.copy = std::make_unique<MemoryCopy>(MemoryCopy{.now_ns = -kHour});
+  const ModelValues own = Integers(kFilledKey, 0, 10, 7);
+  Fill(s_, Integers(kFilledKey, 0, 20));
+  Fill(d_, own).now_ns = 0;
+  EXPECT_EQ(Merge({.fill = FillRange{.until = 100, .may_conflict = true}}).written, 10U);
+  EXPECT_EQ(d_.copy->Values(), Union(own, Integers(kFilledKey, 10, 10)));
+}
+
 TEST_F(FillTest, ReadsNoFileFromBeforeItsRange) {
   std::vector<std::uint64_t> streamed;
   for (const std::int64_t old_values : {1000, 10'000}) {

@@ -104,6 +104,9 @@ struct FillRange {
   /// If set, the fill also takes the minute before the source's newest value up to `until`, but
   /// nothing before this time.
   std::optional<std::int64_t> earliest{};
+  /// The source may have missed an overwrite. The fill then reads all files, because a value that a
+  /// client wrote long before its own time is in an older one.
+  bool may_conflict = false;
   /// Runs with the first and the last time of some values, before they are written. If it returns
   /// a reason, the fill ends with kRetry.
   std::function<std::string(std::int64_t first, std::int64_t last)> announce = nullptr;

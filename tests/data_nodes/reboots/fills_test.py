@@ -3,6 +3,7 @@
 """The points that a failure has kept from a replica reach it without an operator, and deleted ones do not."""
 import concurrent.futures
 import dataclasses
+import os
 import shutil
 import time
 from pathlib import Path
@@ -91,6 +92,21 @@ class Fills(gap_kit.GapCase):
         self.lose_queue(source, target, now_lines(30))
         wait_status(self.cluster, "the rest is reported", lambda found: "replicas-incomplete" in codes(found), 120)
         self.assertEqual((self.events("points.delete"), own_count(target)), ([], 30))
+
+    def test_a_conflicting_value_that_was_written_long_before_its_time_stays(self):
+        def age_the_files():
+            for path in Path(target.root, "data").rglob("*.tsm"):
+                os.utime(path, (time.time() - 3600,) * 2)
+        source, target, other = self.begin(3)
+        (line,) = now_lines(1, "forecast")
+        source.write("db", [line], consistency="all")
+        target.write_shard("db", 1, [line.replace("v=0i", "v=7i")])
+        self.cluster.ctl("entropy", "show")
+        wait_status(self.cluster, "the conflict is known", lambda found: "replicas-conflict" in codes(found), 60)
+        own = target.read_shard("db", 1)
+        self.lose_queue(other, target, now_lines(30), age_the_files)
+        pc.wait_for("the fill has ended", lambda: self.events("shard.fill"), 60)
+        self.assertEqual((own_count(target), own.items() - target.read_shard("db", 1).items()), (30, set()))
 
     def begin_slow_fill(self, servers):
         source, target, other = self.begin(3, servers, {"merge-write-rate": "1000"})
