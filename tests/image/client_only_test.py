@@ -35,7 +35,9 @@ class ClientOnly(unittest.TestCase):
         (cls.root / "etc/dpkg/dpkg.cfg.d/unsafe").write_text("force-unsafe-io\n")
         scratch_root.commit_copy(cls.root / "path/to/almanac")
         run(ROOT / "scripts/toolchain", TOOLCHAIN)
-        run("cp", "-a", "--parents", TOOLCHAIN, cls.root)
+        parent = cls.root / TOOLCHAIN.parent.relative_to("/")
+        parent.mkdir(parents=True, exist_ok=True)
+        run("cp", "-a", TOOLCHAIN, parent)
         cls.shell(f"apt-get -q update\n{PACKAGES.commands}")
 
     @classmethod
