@@ -28,7 +28,8 @@ class Sweep:
     def run(self, scenario, choose):
         """`scenario(node)` does everything with a server that is traced already, and checks it afterwards. `choose`
         says which of its calls CI takes; with --minutes it is all of them."""
-        calls = self.once(scenario, 0, "kill")
+        # A slow run takes more snapshots, and the other runs would end before its last calls.
+        calls = min((self.once(scenario, 0, "kill") for _ in range(3)), key=lambda run: len(run.names))
         chosen = choose(calls) if kit.MINUTES is None else range(1, len(calls.names) + 1)
         torn = calls.writes(set(chosen) & set(calls.distinct()) if kit.MINUTES is None else chosen)
         points = [("kill", n) for n in chosen] + [("torn", n) for n in torn]
