@@ -281,8 +281,9 @@ class Reboot(unittest.TestCase):
                 list(writers.map(lambda number: request("/write", f"burst,n={number} v=1", db="db"), range(30)))
 
         def is_ok_but_for_gaps(found):
-            """Without gateways, the operator decides on the gap that a pause leaves."""
-            return "Nothing to do" in self.cluster.must("recompute", "-accept") and found["verdict"] == "ok"
+            """Without gateways, the operator decides on a pause's gap. It is listed once its intervals have ended."""
+            is_accepted = "Nothing to do" in self.cluster.must("recompute", "-accept")
+            return is_accepted and found["verdict"] == "ok" and time.monotonic() > resumed + 45
         self.downtime = dict.fromkeys(DOWNTIME, 10)
         client, first_interval = self.begin()
         for _ in range(3):
@@ -290,6 +291,7 @@ class Reboot(unittest.TestCase):
             holder.pause()
             time.sleep(15)
             holder.resume()
+            resumed = time.monotonic()
             self.cluster.must("maintenance", "end", holder.tcp)
             status_kit.wait_status(self.cluster, "the cluster is ok", is_ok_but_for_gaps, 90, 1)
             self.assertIs(self.holder(), holder)
