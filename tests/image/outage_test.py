@@ -138,13 +138,18 @@ class Outage(kit.SiteTest):
             self.clients.write(link)
         self.wait_until_both_nodes_serve_all_points()
 
-    def balanced(self, column):
+    def balanced(self, column, backend="data"):
         """A column of HAProxy's statistics, for db1 and db2."""
         with socket.socket(socket.AF_UNIX) as link:
             link.connect(f"/proc/{self.admin.init}/root/run/haproxy-influxdb.sock")
-            link.sendall(b"show stat data 4 -1\n")
+            link.sendall(f"show stat {backend} 4 -1\n".encode())
             with link.makefile() as lines:
                 return [row[column] for row in csv.DictReader(lines)]
+
+    def count_requests(self, column):
+        """Queries and other requests have separate backends."""
+        return [int(queries) + int(others) for queries, others in zip(
+            self.balanced(column, "data-clients"), self.balanced(column), strict=True)]
 
     def wait_until_both_nodes_serve_all_points(self):
         def is_complete():
@@ -208,18 +213,18 @@ class Outage(kit.SiteTest):
                 host.power_off()
                 network.run("nsenter", f"--net={host.namespace}", "sh", "-ec", "ss --kill -tn; nft flush ruleset")
                 time.sleep(2 * PROMISED_SECONDS)
-                sent = self.balanced("stot")[1]
+                sent = self.count_requests("stot")[1]
             host.power_on()
 
             def is_ready():
-                sent_by_now = self.balanced("stot")[1]
+                sent_by_now = self.count_requests("stot")[1]
                 if pc.request("db1:8091", "GET", "/data-ready?node=db2:8088")[0] == 200:
                     return True
                 self.assertEqual(sent_by_now, sent, "the node got a request before it was ready")
                 return False
             pc.wait_for("the node is ready", is_ready, 180, 0.2)
             host.wait_booted()
-            pc.wait_for("it gets requests", lambda: self.balanced("stot")[1] != sent, 60, 0.5)
+            pc.wait_for("it gets requests", lambda: self.count_requests("stot")[1] != sent, 60, 0.5)
         self.assertIn("write", [each.kind for each in failed(requests)], "a write was under way")
         last = max(each.ended for each in failed(requests)) - cut
         print(f"the last failure came {last:.1f} s after the cut: {failed(requests)[-1].fault}", file=sys.stderr)
@@ -231,8 +236,8 @@ class Outage(kit.SiteTest):
         draining = set()
 
         def watch():
-            states = zip(self.balanced("status"), self.balanced("scur"), strict=True)
-            draining.update(at for at, (state, running) in enumerate(states) if state == "NOLB" and int(running))
+            states = zip(self.balanced("status"), self.count_requests("scur"), strict=True)
+            draining.update(at for at, (state, running) in enumerate(states) if state == "NOLB" and running)
         with self.clients.running(*7 * ["slow_query"]) as requests, repeating(watch, 0.2):
             with repeating(self.boot_rebooting_hosts, 0.2):
                 self.follow("Reboot the hosts")
