@@ -74,6 +74,10 @@ if(ALMANAC_CCACHE)
   # too. The sloppiness is what precompiled headers need.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_NOHASHDIR=1 CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
       CCACHE_SLOPPINESS=pch_defines,time_macros ${ALMANAC_CCACHE})
+  # ccache does not recognize a compiler that is a script named c++, and then reuses no other tree's precompiled headers.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    list(INSERT CMAKE_CXX_COMPILER_LAUNCHER -1 CCACHE_COMPILERTYPE=gcc)
+  endif()
   set(CMAKE_C_COMPILER_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
 endif()
 
