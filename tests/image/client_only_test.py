@@ -77,8 +77,9 @@ class ClientOnly(unittest.TestCase):
 
     def test_2_clang(self):
         self.shell(f"""{INSTALL} clang-22
-            printf '#!/bin/sh\\nexec clang++-22 --gcc-install-dir=%s -Qunused-arguments -L%s -Wl,-rpath,%s "$@"' \\
-              "$(dirname "$(g++ -print-libgcc-file-name)")" {TOOLCHAIN}/gcc/lib {TOOLCHAIN}/gcc/lib >/usr/bin/clang++
+            printf '#!/bin/sh\\nexec clang++-22 --gcc-install-dir=%s -Qunused-arguments -L%s -Wl,-rpath,%s %s "$@"' \\
+              "$(dirname "$(g++ -print-libgcc-file-name)")" {TOOLCHAIN}/gcc/lib {TOOLCHAIN}/gcc/lib \\
+              "-Wl,-rpath-link,/usr/lib/$(uname -m)-linux-gnu" >/usr/bin/clang++
             chmod +x /usr/bin/clang++""")
         self.install("clang++")
         self.use("clang++")

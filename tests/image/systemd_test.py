@@ -62,7 +62,8 @@ class Units(unittest.TestCase):
         for damage, logged, predicted in (
                 (f"echo 'lease-duration = 1 s' >>{CONFIG}", "parse config", "line 12"),
                 ("chown root /etc/influxdb/meta1.key", "meta1.key\" cannot be read", "meta1.key\" cannot be read"),
-                (f"chown root {CONFIG}; chgrp root {CONFIG}", "open: Permission denied", "open: Permission denied"),
+                (f"chown root {CONFIG}; chgrp root {CONFIG}", "open: Permission denied",
+                 "the file cannot be read: Permission denied"),
                 (f"install -d /srv/meta; sed -i s,/var/lib/influxdb/,/srv/, {CONFIG}", "Permission denied",
                  "dir \"/srv/meta\" cannot be written")):
             with self.subTest(damage):
