@@ -14,6 +14,8 @@ set(built ${ALMANAC_STATIC_ROOT}/built/lib)
 # glibc also comes from there, because a cross compiler's copy gets no security updates. A static PIE keeps ASLR.
 add_link_options(-static-pie --sysroot=${ALMANAC_STATIC_ROOT} -B${unpacked} -L${unpacked}
                  LINKER:--gc-sections,-z,relro,-z,now)
+# A linker writes only one list of its inputs, and scripts/static_notices needs that.
+set(CMAKE_LINK_DEPENDS_USE_LINKER OFF)
 if(CMAKE_CROSSCOMPILING)
   # Debian's headers of OpenSSL and curl depend on the architecture.
   include_directories(SYSTEM ${ALMANAC_STATIC_ROOT}/built/include)
