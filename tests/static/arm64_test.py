@@ -22,6 +22,7 @@ class MixedCluster(unittest.TestCase):
             emulated = cluster.nodes[2]
             emulated.bin_dir = str(EMULATED)
             cluster.form()
+            cluster.must("min-replicas", "1")
             with harness.Writers(cluster.nodes, 1) as writers:
                 writers.wait_progress(20)
                 cluster.must("transfer-leader", emulated.http)

@@ -46,7 +46,9 @@ class Files(unittest.TestCase):
             sbom = json.loads((DIST / "static" / architecture / "sbom.cdx.json").read_text())
             libraries = {each["name"]: each for each in sbom["components"] if each["type"] == "library"}
             linked = {each["ref"]: each["dependsOn"] for each in sbom["dependencies"]}
-            self.assertEqual(set(linked["influxd-meta"]), {each["purl"] for each in libraries.values()})
+            self.assertEqual(set(linked["influxd-meta"]),
+                             {each["purl"] for name, each in libraries.items() if name != "expat"})
+            self.assertIn(libraries["expat"]["purl"], linked["influxd-ctl"])
             self.assertNotIn(libraries["raft"]["purl"], linked["influxd-gateway"])
             program = (UNPACKED / architecture / "bin/influxd-meta").read_bytes()
             self.assertTrue(libraries["openssl"]["version"].encode() + b"\0" in program)
