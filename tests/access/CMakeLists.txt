@@ -6,7 +6,7 @@ if(NOT TARGET influxd-meta OR NOT TARGET influxd-ctl OR NOT TARGET influxd-gatew
   return()
 endif()
 
-almanac_test_row(real_nodes_access_test TIER real TIMEOUT 300 MAY_SKIP LABELS real-nodes
+almanac_test_row(real_nodes_deployed_access_test TIER real TIMEOUT 300 MAY_SKIP LABELS real-nodes
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/access_test.py --bin $<TARGET_FILE_DIR:influxd-meta>
           --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:influxd-gateway>)
 almanac_test_row(node_settings_test TIER quick TIMEOUT 180 LABELS cluster
