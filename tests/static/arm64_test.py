@@ -21,8 +21,7 @@ class MixedCluster(unittest.TestCase):
         with scenario.Cluster() as cluster:
             emulated = cluster.nodes[2]
             emulated.bin_dir = str(EMULATED)
-            cluster.form()
-            cluster.must("min-replicas", "1")
+            cluster.form().place_as_the_reference()
             with harness.Writers(cluster.nodes, 1) as writers:
                 writers.wait_progress(20)
                 cluster.must("transfer-leader", emulated.http)
