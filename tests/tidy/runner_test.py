@@ -107,7 +107,9 @@ class Runs(unittest.TestCase):
         self.assertEqual(self.passed("--ci"), {"central"})
 
     def test_a_wrong_declaration_is_refused(self):
+        self.write("other/CMakeLists.txt", "almanac_test_row(unit_test TIER slow TIMEOUT 9 COMMAND true)")
         for line, error in (("add_test(bare true)", "bare has no tier"),
+                            ("add_subdirectory(other)", "several tests have the name unit_test"),
                             ("set_property(TEST unit_test PROPERTY LABELS unit)", "unit_test has no tier"),
                             ("almanac_test_row(a TIMEOUT 9 COMMAND true)", "a: TIER must be"),
                             ("almanac_test_row(a TIER quick long TIMEOUT 9 COMMAND true)", "a: TIER must be"),
