@@ -51,7 +51,7 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
       first_report_(effects.background, effects.clock) {
   if (!effects.select_into) return;
   gaps_.emplace(gaps::GapEnvironment{
-      job_store_, effects.clock, effects.random, effects.paced_copies,
+      job_store_, effects.clock, effects.random, effects.copies,
       [this] { return census_.report(); }, std::bind_front(&Census::AbsenceSince, &census_),
       std::bind_front(&DeleteWatch::FindDeleting, &deletes_), effects.select_into,
       config.auto_repair != false && WatchesActivity(config), config.auto_recompute});

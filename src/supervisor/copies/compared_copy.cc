@@ -33,13 +33,23 @@ Status ComparedCopy::ScanAfterCompaction(const FileFilter& is_needed) {
       [this](KnownFiles files) { files_ = std::move(files); });
 }
 
-Result<bool> ComparedCopy::HoldFiles(std::size_t first_joined) {
+Result<bool> ComparedCopy::PrepareJoin(std::size_t first_joined, bool holds) {
+  if (first_joined == files_.size()) return true;
+  // Only an earlier task has read these files, or their streams would probably not find them.
+  const auto is_needed = [first = files_[first_joined].name, holds](const KnownFile& file) {
+    if (file.lacks_deletions()) return true;
+    if (file.name < first || file.kept == nullptr) return file.name >= first;
+    return holds && file.may_be_gone && file.kept->form != KeptBytes::Form::kWhole;
+  };
+  if (std::ranges::any_of(files_, is_needed)) {
+    return Scan(Evidence::kAny, is_needed).transform([] { return false; });
+  }
   FileStreams& streams = reader_.streams();
-  const Status held = streams.Hold(std::span(files_).subspan(first_joined));
+  const Status held = holds ? streams.Hold(std::span(files_).subspan(first_joined)) : Status();
   if (held) return true;
   streams.CloseIdle();
-  if (streams.TakeFileGoneFlag()) return false;
-  return std::unexpected(held.error());
+  if (!streams.TakeFileGoneFlag()) return std::unexpected(held.error());
+  return ScanAfterCompaction().transform([] { return false; });
 }
 
 FileNumber ComparedCopy::NumberOf(const KnownFile& file) {

@@ -40,9 +40,9 @@ class ComparedCopy {
                             std::optional<Digest> expected = std::nullopt);
   /// Updates files() after one of them was found to be gone; see CopyReader::ScanAfterCompaction().
   [[nodiscard]] Status ScanAfterCompaction(const FileFilter& is_needed = nullptr);
-  /// Opens the streams for OpenJoin(), so that a compaction cannot interrupt the join. Returns
-  /// false if a file has already gone.
-  [[nodiscard]] Result<bool> HoldFiles(std::size_t first_joined);
+  /// Makes files() ready for OpenJoin(). With `holds`, it opens their streams, so that a compaction
+  /// cannot interrupt the join. Returns false if it had to scan; call it again then.
+  [[nodiscard]] Result<bool> PrepareJoin(std::size_t first_joined, bool holds);
   /// Opens cursors for a merge join on files(), from the index `first_joined` on. The earlier files
   /// are the *unjoined* files, which only SearchUnjoinedFiles() reads.
   [[nodiscard]] Result<FileCursors> OpenJoin(std::size_t first_joined);

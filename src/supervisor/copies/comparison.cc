@@ -26,10 +26,6 @@ constexpr int kJoinsMax = 4;
 /// shorter.
 constexpr int kPreparationsMax = 12;
 
-std::unexpected<Failure> KeepsCompacting() {
-  return std::unexpected(Failure{Outcome::kRetry, "the data nodes keep compacting the shard"});
-}
-
 class Comparison {
  public:
   Comparison(const Operation& operation, const Pair& pair, const MergeOptions& options,
@@ -194,26 +190,6 @@ class Comparison {
     return defers_destination_ ? Attempt<>() : Scan(Side::kDestination, evidence());
   }
 
-  /// Makes the copy's files from `first_joined` on ready for a join. Returns false if that took a
-  /// scan, which can change the plan.
-  Attempt<bool> PrepareFiles(Side side, std::size_t first_joined, bool holds) {
-    const KnownFiles& files = copies_[side].files();
-    if (first_joined == files.size()) return true;
-    // Only an earlier task has read these files, or their streams would probably not find them.
-    const auto is_needed = [first = files[first_joined].name, holds](const KnownFile& file) {
-      if (file.lacks_deletions()) return true;
-      if (file.name < first || file.kept == nullptr) return file.name >= first;
-      return holds && file.may_be_gone && file.kept->form != KeptBytes::Form::kWhole;
-    };
-    if (std::ranges::any_of(files, is_needed)) {
-      return Scan(side, Evidence::kAny, is_needed).transform([] { return false; });
-    }
-    const Result<bool> is_held = holds ? copies_[side].HoldFiles(first_joined) : true;
-    if (!is_held) return ReadFailure(is_held.error(), side);
-    if (*is_held) return true;
-    return ScanAfterCompaction(side).transform([] { return false; });
-  }
-
   /// Plans a join. After a scan, it returns to the same copy before any other long read, in which
   /// that copy's newest files would be compacted again.
   Attempt<JoinPlan> Prepare(bool is_first) {
@@ -221,14 +197,14 @@ class Comparison {
       if (Attempt<> step = ScanDeferredDestination(); !step) return std::unexpected(step.error());
       const JoinPlan plan = PlanJoin(operation_, pair_, options_, copies_.source.files(),
                                      copies_.destination.files());
-      Attempt<bool> is_ready = true;
+      Result<bool> is_ready = true;
       for (const Side side : kBothSides) {
-        if (plan.is_needless || !is_ready || !*is_ready) break;
+        if (plan.is_needless || !*is_ready) break;
         // Such a join is short, and reads few of the destination's files, if any.
         const bool is_lazy = is_first && plan.skips_surplus && side == Side::kDestination;
-        is_ready = PrepareFiles(side, plan.first_joined[side], /*holds=*/!is_lazy);
+        is_ready = copies_[side].PrepareJoin(plan.first_joined[side], /*holds=*/!is_lazy);
+        if (!is_ready) return ReadFailure(is_ready.error(), side);
       }
-      if (!is_ready) return std::unexpected(is_ready.error());
       if (*is_ready) return plan;
     }
     return KeepsCompacting();

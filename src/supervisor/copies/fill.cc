@@ -19,25 +19,31 @@ namespace almanac::supervisor::copies {
 namespace {
 
 constexpr std::int64_t kFillMinute = Duration(std::chrono::minutes(1)).count();
-/// A join starts again where it was if a compaction removes a file.
-constexpr int kFillJoinsMax = 4;
+/// A step starts again where it was if a compaction removes a file.
+constexpr int kFillAttemptsMax = 12;
 /// A value that clients overwrite more often than this gets its last value from one of them.
 constexpr int kFillCorrectionsMax = 8;
 
 /// The oldest files that a fill from that time on reads. A node's clock can be behind the clients'.
-std::int64_t FilesSince(const FillRange& range, std::int64_t time) {
-  return range.may_conflict ? kSinceAlways : ClampedSum(time, -kFillMinute);
-}
+std::int64_t FilesSince(std::int64_t time) { return ClampedSum(time, -kFillMinute); }
+
+enum class FillPass : std::uint8_t {
+  kSearch,  ///< Reads recent files, and ends when it has announced the first missing values.
+  kWrite,   ///< Reads all files of the destination, because any of them can hold such a value.
+};
 
 class GapFill {
  public:
-  GapFill(Operation& operation, const Pair& pair, const FillRange& range)
+  GapFill(const Operation& operation, const Pair& pair, const FillRange& range, FillPass pass)
       : operation_(operation),
+        recent_(WithFilesSince(operation, FilesSince(range.since))),
         pair_(pair),
         range_(range),
+        pass_(pass),
         times_{range.since, range.until},
-        copies_{{operation, pair.source, Side::kSource},
-                {operation, pair.destination, Side::kDestination}},
+        copies_{{recent_, pair.source, Side::kSource},
+                {pass == FillPass::kSearch ? recent_ : operation, pair.destination,
+                 Side::kDestination}},
         types_(operation, pair),
         writer_(operation, pair) {}
 
@@ -60,23 +66,37 @@ class GapFill {
     friend bool operator==(const Newer&, const Newer&) = default;
   };
 
+  static Operation WithFilesSince(Operation operation, std::int64_t since) {
+    operation.files_since = since;
+    return operation;
+  }
+
   Attempt<> JoinUntilDone() {
     if (const Status scanned = copies_.source.Scan(Evidence::kWhole); !scanned) {
       return FirstReadFailure(scanned.error());
     }
     if (copies_.source.files().empty()) return {};
-    Status scanned = copies_.destination.Scan(Evidence::kWhole);
-    Side side = Side::kDestination;
-    for (int joins = 1; scanned; ++joins) {
-      Attempt<> step = ReachBack().and_then([this] { return Join(); });
-      side =
-          copies_.source.reader().streams().TakeFileGoneFlag() ? Side::kSource : Side::kDestination;
-      const bool is_gone =
-          side == Side::kSource || copies_.destination.reader().streams().TakeFileGoneFlag();
-      if (step || !is_gone || joins == kFillJoinsMax) return step;
-      scanned = copies_[side].Scan(Evidence::kWhole);
+    return RepeatAfterCompactions(&GapFill::ReachBack)
+        .and_then([this] { return Scan(Side::kDestination); })
+        .and_then([this] { return RepeatAfterCompactions(&GapFill::Join); });
+  }
+
+  Attempt<> Scan(Side side) {
+    const Status scanned = copies_[side].Scan(Evidence::kWhole);
+    return scanned ? Attempt<>() : ReadFailure(scanned.error(), side);
+  }
+
+  Attempt<> RepeatAfterCompactions(Attempt<> (GapFill::*step)()) {
+    for (int attempts = 1;; ++attempts) {
+      const Attempt<> result = (this->*step)();
+      if (result || attempts == kFillAttemptsMax) return result;
+      const auto* const side = std::ranges::find_if(kBothSides, [this](Side each) {
+        return copies_[each].reader().streams().TakeFileGoneFlag();
+      });
+      if (side == kBothSides.end()) return result;
+      const Status scanned = copies_[*side].ScanAfterCompaction();
+      if (!scanned) return ReadFailure(scanned.error(), *side);
     }
-    return ReadFailure(scanned.error(), side);
   }
 
   Attempt<> ReachBack() {
@@ -96,16 +116,23 @@ class GapFill {
     const std::int64_t since = std::max(ClampedSum(newest, -kFillMinute), *range_.earliest);
     if (since >= times_.first) return {};
     times_.first = since;
-    const std::int64_t files_since = FilesSince(range_, since);
-    if (std::exchange(operation_.files_since, files_since) == files_since) return {};
-    for (const Side side : kBothSides) {
-      const Status scanned = copies_[side].Scan(Evidence::kWhole);
-      if (!scanned) return ReadFailure(scanned.error(), side);
+    recent_.files_since = FilesSince(since);
+    return Scan(Side::kSource);
+  }
+
+  Attempt<> PrepareJoin(Side side) {
+    for (int attempts = 0; attempts < kFillAttemptsMax; ++attempts) {
+      const Result<bool> is_ready = copies_[side].PrepareJoin(0, /*holds=*/true);
+      if (!is_ready) return ReadFailure(is_ready.error(), side);
+      if (*is_ready) return {};
     }
-    return {};
+    return KeepsCompacting();
   }
 
   Attempt<> Join() {
+    for (const Side side : kBothSides) {
+      if (Attempt<> prepared = PrepareJoin(side); !prepared) return prepared;
+    }
     Both<FileCursors> cursors;
     for (const Side side : kBothSides) {
       auto opened = copies_[side].OpenJoin(0);
@@ -129,6 +156,7 @@ class GapFill {
       const Value& first = batch.values().front();
       position_ = {std::string(batch.NameOf(first).key), batch.NameOf(first).type, first.time};
       if (Attempt<> settled = Settle(batch); !settled) return settled;
+      if (pass_ == FillPass::kSearch && report_.missing > 0) break;
     }
     return {};
   }
@@ -164,14 +192,15 @@ class GapFill {
     }
     if (due.empty()) return {};
     report_.missing += due.size();
-    return Prepare(span).and_then([&] { return WriteAndCorrect(batch, std::move(due)); });
-  }
-
-  Attempt<> Prepare(tsm::TimeRange span) {
     if (std::string why = range_.announce ? range_.announce(span.first, span.last) : "";
         !why.empty()) {
       return std::unexpected(Failure{Outcome::kRetry, std::move(why)});
     }
+    if (pass_ == FillPass::kSearch) return {};
+    return CreateIfAbsent().and_then([&] { return WriteAndCorrect(batch, std::move(due)); });
+  }
+
+  Attempt<> CreateIfAbsent() {
     if (!copies_.destination.is_absent()) return {};
     // A node that creates a shard during an upload stops all its writes.
     const Status created =
@@ -220,9 +249,11 @@ class GapFill {
     return unless_partial(writer_.Flush());
   }
 
-  Operation& operation_;
+  const Operation& operation_;
+  Operation recent_;
   const Pair& pair_;
   const FillRange& range_;
+  const FillPass pass_;
   tsm::TimeRange times_;
   Both<ComparedCopy> copies_;
   TypeCheck types_;
@@ -234,9 +265,9 @@ class GapFill {
 }  // namespace
 
 MergeReport FillGap(const Operation& operation, const Pair& pair, const FillRange& range) {
-  Operation recent = operation;
-  recent.files_since = FilesSince(range, range.since);
-  return GapFill(recent, pair, range).Run();
+  MergeReport found = GapFill(operation, pair, range, FillPass::kSearch).Run();
+  if (found.outcome != Outcome::kDone || found.missing == 0) return found;
+  return GapFill(operation, pair, range, FillPass::kWrite).Run();
 }
 
 }  // namespace almanac::supervisor::copies

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
 
 #include "testing/kits/file_copies_test_kit.h"
 
@@ -114,30 +115,35 @@ TEST_F(FillTest, ReplacesNoValueInTheOlderFilesThatItReachesBackTo) {
   EXPECT_EQ(d_.copy->Values(), Union(own, Integers(kFilledKey, 10, 10)));
 }
 
-TEST_F(FillTest, ReplacesNoValueThatWasWrittenLongBeforeItsTimeIfTheCopiesMayConflict) {
+TEST_F(FillTest, ReplacesNoValueThatWasWrittenLongBeforeItsTime) {
   constexpr std::int64_t kHour = 3'600'000'000'000;
   s_.copy = std::make_unique<MemoryCopy>(MemoryCopy{.now_ns = 0});
   d_.copy = std::make_unique<MemoryCopy>(MemoryCopy{.now_ns = -kHour});
   const ModelValues own = Integers(kFilledKey, 0, 10, 7);
   Fill(s_, Integers(kFilledKey, 0, 20));
   Fill(d_, own).now_ns = 0;
-  EXPECT_EQ(Merge({.fill = FillRange{.until = 100, .may_conflict = true}}).written, 10U);
+  EXPECT_EQ(FillBetween(0, 100).written, 10U);
   EXPECT_EQ(d_.copy->Values(), Union(own, Integers(kFilledKey, 10, 10)));
 }
 
-TEST_F(FillTest, ReadsNoFileFromBeforeItsRange) {
-  std::vector<std::uint64_t> streamed;
-  for (const std::int64_t old_values : {1000, 10'000}) {
+TEST_F(FillTest, ReadsOlderFilesOnlyOfADestinationThatLacksValues) {
+  const auto streamed = [this](std::int64_t old_values, std::int64_t lacking) {
+    Restart(Tuning{});
     for (MemoryNode* node : {&s_, &d_}) {
       node->copy = std::make_unique<MemoryCopy>(MemoryCopy{.now_ns = -1'000'000'000'000});
       Fill(*node, Integers(kFilledKey, 0, old_values)).now_ns = 0;
+      Fill(*node, Integers(kFilledKey, 20'000, node == &s_ ? 20 : 20 - lacking));
       node->streamed_bytes = 0;
     }
-    Fill(s_, Integers(kFilledKey, 20'000, 10));
-    EXPECT_EQ(FillBetween(20'000, 30'000).written, 10U);
-    streamed.push_back(s_.streamed_bytes + d_.streamed_bytes);
-  }
-  EXPECT_EQ(streamed[0], streamed[1]);
+    EXPECT_EQ(FillBetween(20'000, 30'000).written, static_cast<std::uint64_t>(lacking));
+    return std::pair(s_.streamed_bytes, d_.streamed_bytes);
+  };
+  EXPECT_EQ(streamed(1000, 0), streamed(10'000, 0));
+  const auto [source_of_small, small] = streamed(1000, 10);
+  const auto [source_of_large, large] = streamed(10'000, 10);
+  EXPECT_EQ(source_of_small, source_of_large);
+  EXPECT_GT(large, small);
+  EXPECT_LT(large, 10 * small);
 }
 
 }  // namespace

@@ -155,4 +155,8 @@ struct Both {
   return std::unexpected(Failure{Outcome::kSourceUnlisted, error.message});
 }
 
+[[nodiscard]] inline std::unexpected<Failure> KeepsCompacting() {
+  return std::unexpected(Failure{Outcome::kRetry, "the data nodes keep compacting the shard"});
+}
+
 }  // namespace almanac::supervisor::copies

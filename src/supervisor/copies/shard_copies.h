@@ -96,17 +96,14 @@ enum class Mode : std::uint8_t {
 };
 
 /// Limits a merge to a *fill*: it adds the source's values of these times that the destination
-/// lacks, and replaces none but its own. It reads only files that were written since those times,
-/// has no stream confirmed, and so proves nothing.
+/// lacks, and replaces none but its own. It reads only the source's files that were written since
+/// those times, has no stream confirmed, and so proves nothing.
 struct FillRange {
   std::int64_t since = 0;  ///< In Unix nanoseconds, as the other times.
   std::int64_t until = 0;  ///< Inclusive.
   /// If set, the fill also takes the minute before the source's newest value up to `until`, but
   /// nothing before this time.
   std::optional<std::int64_t> earliest{};
-  /// The source may have missed an overwrite. The fill then reads all files, because a value that a
-  /// client wrote long before its own time is in an older one.
-  bool may_conflict = false;
   /// Runs with the first and the last time of some values, before they are written. If it returns
   /// a reason, the fill ends with kRetry.
   std::function<std::string(std::int64_t first, std::int64_t last)> announce = nullptr;

@@ -188,16 +188,6 @@ std::string WhyNotFill(const fitness::Judge& judge, const CopyGap& gap) {
                                                                        : "";
 }
 
-bool MayHaveOlderValues(const fitness::Judge& judge, const CopyGap& gap) {
-  using enum fitness::Condition;
-  return std::ranges::any_of(judge.OfShard(gap.shard).copies, [&](const fitness::JudgedCopy& copy) {
-    return copy.conditions.HasAny({kConflicting, kIncomparable}) ||
-           (copy.id() == gap.source &&
-            copy.conditions.HasAny(
-                {kPointsLost, kIncomplete, kHandoffDropped, kWritesMissed, kLogLost}));
-  });
-}
-
 void EndFill(const model::Cluster& cluster, CopyGap gap, CopyGapStage stage,
              std::optional<Range> written, UnixNanos now, model::NoteGaps* changes) {
   if (!written && gap.stage == CopyGapStage::kWriting)

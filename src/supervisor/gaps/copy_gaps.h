@@ -36,9 +36,6 @@ void AddLastMinutes(const model::Cluster& cluster, const CensusReport& report,
 /// What the gap's fill waits for; empty if it can run.
 [[nodiscard]] std::string WhyNotFill(const fitness::Judge& judge, const model::CopyGap& gap);
 
-/// Whether the source is known or suspected to have missed writes, which may have been overwrites.
-[[nodiscard]] bool MayHaveOlderValues(const fitness::Judge& judge, const model::CopyGap& gap);
-
 /// Gives the gap that stage. Results are recomputed for `written`, or else for the whole gap if an
 /// interrupted fill has been writing to it.
 void EndFill(const model::Cluster& cluster, model::CopyGap gap, model::CopyGapStage stage,

@@ -33,7 +33,7 @@ struct GapEnvironment {
   JobStore& store;
   const Clock& clock;
   Random& random;
-  copies::ShardCopies& copies;  ///< Within verify-rate and merge-write-rate.
+  copies::ShardCopies& copies;
   /// These three are the census's and the delete watch's functions of the same names.
   std::function<std::shared_ptr<const CensusReport>()> report;
   std::function<Certainty(const DataNodeReport&)> absence_since;

@@ -57,7 +57,6 @@ class Fill {
     copies::FillRange range{std::max(gap_.since, earliest),
                             gap_.is_last_minute() ? gap_.until : env_.now()};
     if (gap_.is_last_minute()) range.earliest = earliest;
-    range.may_conflict = MayHaveOlderValues(judge_, gap_);
     range.announce = std::bind_front(&Fill::Announce, this);
     const copies::Pair pair{IdentityWithOwners(judge_.cluster(), gap_.shard),
                             NodeOf(gap_.source).node.tcp_address,

@@ -76,7 +76,8 @@ class Writer:
 
 class GapCase(unittest.TestCase):
     def begin(self, nodes: int, servers: int = 1, keys: Mapping[str, str] | None = None,
-              settings: data_node.Settings = SETTINGS, uses_tls: bool = False) -> list[GatedNode]:
+              settings: data_node.Settings = SETTINGS, uses_tls: bool = False,
+              has_small_disks: bool = True) -> list[GatedNode]:
         """Returns the owners of the database `db` first. `keys` are of [shards]."""
         self.cluster = self.enterContext(scenario.Cluster(servers))
         self.cluster.keeps_defaults = True
@@ -90,7 +91,8 @@ class GapCase(unittest.TestCase):
         self.cluster.form()
         for _ in range(nodes):
             node = self.cluster.new_data(settings)
-            self.enterContext(disk_kit.small_disk(node))
+            if has_small_disks:
+                self.enterContext(disk_kit.small_disk(node))
             self.cluster.must("add-data", node.start().tcp)
         self.cluster.let_the_leader_see()
         self.cluster.data[0].query("CREATE DATABASE db WITH REPLICATION 2 SHARD DURATION 520w NAME rp")

@@ -4,6 +4,7 @@
 import concurrent.futures
 import dataclasses
 import os
+import secrets
 import shutil
 import time
 from pathlib import Path
@@ -21,6 +22,16 @@ def now_lines(count, measurement="m"):
 
 def own_count(node):
     return sum(key.startswith(b"m,") for key, _, _ in node.read_shard("db", 1))
+
+
+def tsm_files(node):
+    return set(Path(node.root, "data").rglob("*.tsm"))
+
+
+def age_the_files(*nodes):
+    for node in nodes:
+        for path in tsm_files(node):
+            os.utime(path, (time.time() - 3600,) * 2)
 
 
 class Fills(gap_kit.GapCase):
@@ -93,20 +104,38 @@ class Fills(gap_kit.GapCase):
         wait_status(self.cluster, "the rest is reported", lambda found: "replicas-incomplete" in codes(found), 120)
         self.assertEqual((self.events("points.delete"), own_count(target)), ([], 30))
 
-    def test_a_conflicting_value_that_was_written_long_before_its_time_stays(self):
-        def age_the_files():
-            for path in Path(target.root, "data").rglob("*.tsm"):
-                os.utime(path, (time.time() - 3600,) * 2)
+    def test_an_unnoticed_conflicting_value_that_was_written_long_before_its_time_stays(self):
         source, target, other = self.begin(3)
         (line,) = now_lines(1, "forecast")
         source.write("db", [line], consistency="all")
         target.write_shard("db", 1, [line.replace("v=0i", "v=7i")])
-        self.cluster.ctl("entropy", "show")
-        wait_status(self.cluster, "the conflict is known", lambda found: "replicas-conflict" in codes(found), 60)
         own = target.read_shard("db", 1)
-        self.lose_queue(other, target, now_lines(30), age_the_files)
+        self.assertTrue(tsm_files(target))
+        self.lose_queue(other, target, now_lines(30), lambda: age_the_files(target))
         pc.wait_for("the fill has ended", lambda: self.events("shard.fill"), 60)
         self.assertEqual((own_count(target), own.items() - target.read_shard("db", 1).items()), (30, set()))
+
+    def test_a_fill_ends_on_a_large_shard_that_takes_writes_and_compacts(self):
+        """A time lapse: the rate makes 24 MB slow to read, and the target flushes each second."""
+        source, target, other = self.begin(3, keys={"merge-read-rate": "1600000"}, has_small_disks=False)
+        for part in range(12):
+            source.write("db", [f'bulk,p={part},s={n} t="{secrets.token_urlsafe(1500)}"' for n in range(1000)],
+                         consistency="all")
+        for node in (source, target):
+            node.flush_shard(1)
+        target.settings = dataclasses.replace(target.settings, extra={"data": {"cache-snapshot-memory-size": "1k"}})
+        self.lose_queue(other, target, now_lines(800), lambda: age_the_files(source, target))
+        seen, answers, began = set(), [], time.monotonic()
+        while not self.events("shard.fill"):
+            self.assertLess(time.monotonic() - began, 300)
+            source.write("db", now_lines(50, "busy"))
+            seen |= tsm_files(target)
+            if target.gateway.metrics()["shards_behind"] and self.readiness(target) == "incomplete":
+                answers += [source.count("db"), other.count("db")]
+            time.sleep(0.2)
+        print(f"the fill ended after {time.monotonic() - began:.0f} s; {len(seen - tsm_files(target))} files were compacted")
+        self.assertGreater(len(seen - tsm_files(target)), 7)
+        self.assertEqual((set(answers), own_count(target)), ({800}, 800))
 
     def begin_slow_fill(self, servers):
         source, target, other = self.begin(3, servers, {"merge-write-rate": "1000"})
