@@ -8,6 +8,7 @@ import contextlib
 import os
 import random
 import time
+from collections import Counter
 
 import disk_kit
 import gap_kit
@@ -62,6 +63,14 @@ class Soak(gap_kit.GapCase):
     def wait_ready(self):
         pc.wait_for("every node is ready", lambda: set(map(self.readiness, self.cluster.data)) == {"ok"}, 180, 1)
 
+    def are_equal(self, *owners):
+        points = [own_points(node, "db", 1) for node in owners]
+        for node, own, other in zip(owners, points, reversed(points), strict=True):
+            if lacked := Counter(time.strftime("%X", time.localtime(at // SECOND)) for _, _, at in other - own):
+                fills = [(event["time"], event["detail"]) for event in self.events("shard.fill")]
+                raise ValueError(f"{node.name} lacks {sorted(lacked.items())}; {fills}; {status(self.cluster)['reasons']}")
+        return True
+
     def test_failures_leave_no_trace(self):
         seed = int(os.environ.get("ALMANAC_SEED") or random.randrange(10**6))
         print("seed", seed)
@@ -83,8 +92,7 @@ class Soak(gap_kit.GapCase):
                 self.write_and_delete()
                 time.sleep(self.random.uniform(0, 20))
             self.wait_results_equal(time.time_ns() + 20 * SECOND, 400, allows_zeros=True)
-        pc.wait_for("the replicas are equal",
-                    lambda: own_points(nodes[0], "db", 1) == own_points(nodes[1], "db", 1), 60, 2)
+        pc.wait_for("the replicas are equal", lambda: self.are_equal(*nodes[:2]), 60, 2)
         self.assertEqual(nodes[2].count("db"), self.oracle.count("db"))
         first, second = self.cluster.shards("scratch")[self.scratch]
         held = {(node, place) for node in (first, second) for place in own_points(node, "scratch", self.scratch)}
