@@ -38,9 +38,9 @@ class LossSigns {
 
   bool is_periodic_;
   ActivityWatch activity_;
-  /// When each node was last seen hung, if that was after its last response. A hang outlasts a
-  /// term, because it may still end in a restart that loses writes.
-  std::map<NodeId, Instant> hung_at_;
+  /// When each node was last seen hung or out of space, if that was after its last response. That
+  /// outlasts a term, because it may still end in a restart that loses writes.
+  std::map<NodeId, Instant> impaired_at_;
   MissedWrites missed_;
 };
 

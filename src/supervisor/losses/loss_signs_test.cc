@@ -334,6 +334,26 @@ TEST_F(LossSignsTest, ARestartThatEndsAHangMayLoseWritesToHotShards) {
   EXPECT_FALSE(has_missed(false, false, true));
 }
 
+TEST_F(LossSignsTest, ARestartAfterAFullDiskMayHideFailedWrites) {
+  const auto has_missed = [this](std::size_t directory, std::uint64_t free, bool restarts) {
+    target().listing = std::make_shared<const ShardListing>(
+        ShardListing{.copies = {{.shard = kShard, .seen_since = now_, .is_hot = true}},
+                     .asked_at = now_,
+                     .cluster = report_.cluster});
+    report_.nodes[0].disks.at(directory) = DiskSpace{.size = 1 << 30, .free = free};
+    After(1);
+    report_.nodes[0].disks = {};
+    if (restarts) Restart();
+    After(1);
+    return HasMissed(kWatched, model::DoubtCause::kMissedWrites);
+  };
+  EXPECT_FALSE(has_missed(0, 0, false)) << "its counters show that no write has failed";
+  EXPECT_FALSE(has_missed(0, 2 << 20, true));
+  EXPECT_FALSE(has_missed(2, 0, true)) << "its handoff holds only the writes of other nodes";
+  EXPECT_TRUE(has_missed(0, 0, true));
+  EXPECT_TRUE(has_missed(1, 20'000, true));
+}
+
 TEST_F(LossSignsTest, ALeaderThatWasElectedDuringAHangNoticesTheRestart) {
   target().listing = std::make_shared<const ShardListing>(
       ShardListing{.copies = {{.shard = kShard, .seen_since = now_, .is_hot = true}},

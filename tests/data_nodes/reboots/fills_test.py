@@ -9,6 +9,7 @@ import shutil
 import time
 from pathlib import Path
 
+import disk_kit
 import gap_kit
 import scenario
 from scenario import data_node, pc
@@ -75,6 +76,20 @@ class Fills(gap_kit.GapCase):
             process.start(wait=False)
         self.cluster.wait_for_count("db", 16, 60)
         self.assertEqual(own_count(target), 16)
+        self.wait_ok()
+
+    def test_a_disk_that_is_full_only_between_two_readings_of_the_statistics_is_filled(self):
+        _, target = self.begin(2)
+        target.write("db", now_lines(8), consistency="all")
+        self.wait_ok()
+        disk_kit.fill(target)
+        target.write("db", now_lines(5000))
+        # The leader pings the node in this time. A command would also make it read the statistics.
+        time.sleep(8)
+        disk_kit.free(target)
+        disk_kit.restart(target)
+        self.wait_own_count(target, 5008)
+        self.assertEqual(len(self.events("shard.fill")), 1)
         self.wait_ok()
 
     def test_points_from_before_a_delete_stay_where_they_are(self):
