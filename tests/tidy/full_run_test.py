@@ -158,8 +158,8 @@ class Runs(Repository):
         self.assertEqual(self.run_all(), (0, {SEEDS, REAL, "cluster_test"}))
 
     def test_it_continues_after_a_kill(self):
-        self.write("build/cluster_test.sh",
-                   f"timeout 30 sh -c 'until grep -q {IMAGE} test-all/*.jsonl; do sleep 0.1; done'; kill -9 $RUNNER")
+        recorded = " && ".join(f"grep -q {name} test-all/*.jsonl" for name in (REAL, SEEDS, IMAGE))
+        self.write("build/cluster_test.sh", f"timeout 30 sh -c 'until {recorded}; do sleep 0.1; done'; kill -9 $RUNNER")
         self.assertEqual(self.run_all()[0], -9)
         self.write("build/cluster_test.sh", "")
         self.assertEqual(self.run_all(), (0, {"cluster_test"}))
