@@ -68,7 +68,7 @@ class Soak(gap_kit.GapCase):
         for node, own, other in zip(owners, points, reversed(points), strict=True):
             if lacked := Counter(time.strftime("%X", time.localtime(at // SECOND)) for _, _, at in other - own):
                 fills = [(event["time"], event["detail"]) for event in self.events("shard.fill")]
-                raise ValueError(f"{node.name} lacks {sorted(lacked.items())}; {fills}; {status(self.cluster)['reasons']}")
+                raise ValueError(f"{node.name} lacks {sorted(lacked.items())}; {fills}; {codes(status(self.cluster))}")
         return True
 
     def test_failures_leave_no_trace(self):

@@ -148,8 +148,7 @@ class Fills(gap_kit.GapCase):
             if target.gateway.metrics()["shards_behind"] and self.readiness(target) == "incomplete":
                 answers += [source.count("db"), other.count("db")]
             time.sleep(0.2)
-        print(f"the fill ended after {time.monotonic() - began:.0f} s; {len(seen - tsm_files(target))} files were compacted")
-        self.assertGreater(len(seen - tsm_files(target)), 7)
+        self.assertGreater(len(seen - tsm_files(target)), 7, "the target has compacted too few files")
         self.assertEqual((set(answers), own_count(target)), ({800}, 800))
 
     def begin_slow_fill(self, servers):
