@@ -211,6 +211,32 @@ class Restore(unittest.TestCase):
             self.assertIn("other clients sent commands during the restore", done.stderr)
             self.assertGreater(state(cluster)["MaxShardGroupID"], 3)
 
+    def test_a_server_of_the_reference_is_not_asked_for_its_status_while_it_applies_the_backup(self):
+        with harness.Cluster(1) as cluster:
+            backup, (server,), paths = populate(cluster), cluster.nodes, []
+
+            class Reference(harness.Answering):
+                """Names itself as the only meta server, and sends only the reference's header."""
+
+                def end_headers(self):
+                    self.send_header("Influxdb-Metaindex", str(state(cluster)["Index"]))
+                    super().end_headers()
+
+                def do_GET(self):
+                    paths.append(self.path)
+                    body = pc.request(server.http, "GET", self.path)[2]
+                    self.answer(200, body.replace(server.http.encode(), self.server.address.encode()))
+
+                def do_POST(self):
+                    paths.clear()
+                    body = self.rfile.read(int(self.headers["Content-Length"]))
+                    body = body.replace(self.server.address.encode(), server.http.encode())
+                    self.answer(200, server.execute(body)[2])
+
+            with harness.serving(Reference) as reference:
+                done = cluster.ctl(*RESTORE, "-y", backup, bind=reference)
+            self.assertEqual((done.returncode, paths), (0, ["/ping"]), done.stderr)
+
     def test_bad_input_changes_nothing(self):
         with harness.Cluster(1) as cluster:
             backup = populate(cluster)

@@ -298,7 +298,8 @@ class RestoreRun {
     // Index with a refusal too.
     Question question;
     question.address = server;
-    question.path = "/status";
+    // The reference's /status can deadlock a server that is applying commands.
+    question.path = live_.is_almanac ? "/status" : "/ping";
     question.is_probe = true;
     question.patience = kRestoreProbeTimeout;
     question.or_expected = backup_.users.summary().admin_count > 0 ? 401 : 400;
