@@ -238,7 +238,7 @@ almanac_scenario(cut_handoff_test TIMEOUT 900 REAL release ARGS --gateways)
 almanac_scenario(free_space_test TIMEOUT 900 REAL release ARGS --gateways)
 # The fake's continuous queries compute no results.
 almanac_scenario(fills_test TIMEOUT 1200 REAL release ARGS --gateways)
-almanac_sample(real_nodes_fills_test TIER real ARGS -k lost_queue -k last_write)
+almanac_sample(real_nodes_fills_test TIER real ARGS -k lost_queue -k last_write -k failed_to_store)
 almanac_scenario(recompute_test TIMEOUT 1800 REAL release ARGS --gateways)
 almanac_sample(real_nodes_recompute_test TIER real ARGS -k days_of -k setting_off)
 almanac_scenario(gap_soak_test TIMEOUT 3600 REAL release ARGS --gateways)

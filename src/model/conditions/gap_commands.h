@@ -68,15 +68,17 @@ struct CopyGap {
   ShardId shard{};
   NodeId source{};
   NodeId target{};
-  /// For a *last minute*, when the source had stopped. For a doubt it is 0, and the fill takes the
-  /// points up to its own start. The fields up to this one identify the gap.
+  /// For a *last minute*, when one of the two had stopped. For a doubt it is 0, and the fill takes
+  /// the points up to its own start.
   std::int64_t until = 0;
   std::int64_t since = 0;
   LogIndex doubt{};  ///< The entry that opened the target's newest doubt.
   CopyGapStage stage = CopyGapStage::kOpen;
-  std::int64_t present_since = 0;  ///< Of the source of a last minute; see NodeTimes.
+  std::int64_t present_since = 0;   ///< Of a source that has stopped; see NodeTimes.
+  bool has_target_stopped = false;  ///< The last minute is the target's, and not the source's.
 
   [[nodiscard]] bool is_last_minute() const { return until != 0; }
+  [[nodiscard]] bool has_source_stopped() const { return is_last_minute() && !has_target_stopped; }
 
   friend bool operator==(const CopyGap&, const CopyGap&) = default;
 };

@@ -50,9 +50,7 @@ const KnownQuery* Gaps::Find(const KnownQuery& like) const {
 std::set<std::pair<ShardId, NodeId>> Gaps::Filling() const {
   std::set<std::pair<ShardId, NodeId>> filling;
   for (const CopyGap& gap : copies) {
-    if (gap.stage == CopyGapStage::kWriting && !gap.is_last_minute()) {
-      filling.emplace(gap.shard, gap.target);
-    }
+    if (gap.stage == CopyGapStage::kWriting) filling.emplace(gap.shard, gap.target);
   }
   return filling;
 }
@@ -70,7 +68,7 @@ Digest StateDigest(const Gaps& gaps) {
   }
   for (const CopyGap& it : gaps.copies) {
     AddNumbers(out, it.shard.value(), it.source.value(), it.target.value(), it.until, it.since,
-               it.doubt.value(), it.stage, it.present_since);
+               it.doubt.value(), it.stage, it.present_since, it.has_target_stopped);
   }
   for (const KnownQuery& it : gaps.queries) {
     AddNumbers(out.Add(it.database).Add(it.name), it.text, it.since);

@@ -5,7 +5,7 @@
 //
 //   copy gap     Points that one owner may have, and another one may lack. A *fill* copies them.
 //   last minute  A copy gap without a doubt: a node has stopped outside maintenance, and may have
-//                acknowledged points without sending them on.
+//                acknowledged points without sending them on, or without storing them itself.
 //   result gap   A range in which a continuous query's results may be missing or wrong.
 //
 // Neither repair may undo a DELETE, so the record also has the time of each database's last one.
@@ -36,7 +36,7 @@ inline constexpr std::size_t kDeletionsMax = 10'000;
 [[nodiscard]] inline auto KeyOf(const Deletion& it) { return std::string_view(it.database); }
 [[nodiscard]] inline auto KeyOf(const NodeTimes& it) { return it.node; }
 [[nodiscard]] inline auto KeyOf(const CopyGap& it) {
-  return std::tuple(it.shard, it.source, it.target, it.until);
+  return std::tuple(it.shard, it.source, it.target, it.until, it.has_target_stopped);
 }
 [[nodiscard]] inline auto KeyOf(const KnownQuery& it) {
   return std::pair<std::string_view, std::string_view>(it.database, it.name);
@@ -62,7 +62,7 @@ struct Gaps {
   /// These two return null if the record has none.
   [[nodiscard]] const CopyGap* Find(const CopyGap& like) const;
   [[nodiscard]] const KnownQuery* Find(const KnownQuery& like) const;
-  /// The doubted copies to which a fill has values to write.
+  /// The copies to which a fill has values to write.
   [[nodiscard]] std::set<std::pair<ShardId, NodeId>> Filling() const;
 };
 

@@ -381,7 +381,7 @@ void Judge::AddDoubts(JudgedShard* judged) const {
       copy.conditions = copy.conditions.With(ConditionsOf(doubt.cause, is_omitted));
       copy.is_damaged = copy.is_damaged || doubt.cause >= model::DoubtCause::kUnopened;
     }
-    if (!state.doubts.empty() && filling_.contains({shard, copy.id()})) {
+    if (filling_.contains({shard, copy.id()})) {
       copy.conditions.Set(kFilling);
       copy.is_damaged = true;
     }

@@ -3,6 +3,7 @@
 #include "supervisor/gaps/copy_gaps.h"
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <ranges>
 #include <vector>
@@ -68,6 +69,16 @@ bool StillApplies(const model::Cluster& cluster, const CopyGap& gap) {
   }
   return gap.is_last_minute() ? EarliestFilled(cluster, gap) <= gap.until
                               : NewestDoubt(cluster, gap.shard, gap.target).has_value();
+}
+
+/// A node acknowledges a write as soon as one owner has stored it, so either side can lack it.
+std::array<CopyGap, 2> LastMinutesOf(const UnplannedStop& stop, ShardId shard, NodeId other) {
+  const UnixNanos since = stop.time.from - kMinute;
+  CopyGap unsent{shard, stop.node, other, stop.time.until, since};
+  unsent.present_since = stop.present_since;
+  CopyGap unstored{shard, other, stop.node, stop.time.until, since};
+  unstored.has_target_stopped = true;
+  return {unsent, unstored};
 }
 
 }  // namespace
@@ -139,15 +150,10 @@ void AddLastMinutes(const model::Cluster& cluster, const CensusReport& report,
          by_start | std::views::take(2) | std::views::values | std::views::join) {
       const model::ShardView shard = model::FindShard(cluster, id);
       for (const model::ShardOwner& owner : *shard.owners) {
-        const CopyGap gap{.shard = id,
-                          .source = stop.node,
-                          .target = owner.node_id,
-                          .until = stop.time.until,
-                          .since = stop.time.from - kMinute,
-                          .present_since = stop.present_since};
-        if (gap.source != gap.target && StillApplies(cluster, gap) &&
-            shard.group->end_time > EarliestFilled(cluster, gap)) {
-          changes->copies.push_back(gap);
+        if (owner.node_id == stop.node) continue;
+        for (const CopyGap& gap : LastMinutesOf(stop, id, owner.node_id)) {
+          if (StillApplies(cluster, gap) && shard.group->end_time > EarliestFilled(cluster, gap))
+            changes->copies.push_back(gap);
         }
       }
     }
@@ -158,7 +164,7 @@ UnixNanos EarliestFilled(const model::Cluster& cluster, const CopyGap& gap) {
   const model::Gaps& record = model::GapsOf(cluster);
   UnixNanos last = record.UndeletedSince(model::FindShard(cluster, gap.shard).database->name);
   for (const model::Separation& each : record.TimesOf(gap.source).separations) {
-    if (each.other == gap.target && !gap.is_last_minute()) last = std::max(last, each.time);
+    if (each.other == gap.target && !gap.has_source_stopped()) last = std::max(last, each.time);
   }
   return ClampedSum(std::max(last, gap.present_since), 1);
 }

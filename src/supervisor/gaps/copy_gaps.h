@@ -5,7 +5,8 @@
 //
 // A fill cannot tell a point that the target has missed from one that a DELETE has removed only
 // there. So it takes no point from before the database's last DELETE. No gateway sees a DELETE
-// while the source is away, so it also takes none from before such a time, except in a last minute.
+// while the source is away, so it also takes none from before such a time, except in the source's
+// own last minute.
 //
 // Layer: supervisor/gaps. Pure.
 #pragma once

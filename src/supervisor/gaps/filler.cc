@@ -56,7 +56,7 @@ class Fill {
     const UnixNanos earliest = EarliestFilled(judge_.cluster(), gap_);
     copies::FillRange range{std::max(gap_.since, earliest),
                             gap_.is_last_minute() ? gap_.until : env_.now()};
-    if (gap_.is_last_minute()) range.earliest = earliest;
+    if (gap_.has_source_stopped()) range.earliest = earliest;
     range.announce = std::bind_front(&Fill::Announce, this);
     const copies::Pair pair{IdentityWithOwners(judge_.cluster(), gap_.shard),
                             NodeOf(gap_.source).node.tcp_address,

@@ -110,7 +110,7 @@ Status CheckNoConflict(const CensusReport& report, const model::Node& node) {
 /// The removal of a running node merges all its points into the other owners, and so needs no fill.
 Status CheckLastMinute(const model::Cluster& cluster, const model::Node& node) {
   const auto is_offered = [&](const model::CopyGap& gap) {
-    return gap.is_last_minute() && gap.source == node.id;
+    return gap.has_source_stopped() && gap.source == node.id;
   };
   if (std::ranges::none_of(model::GapsOf(cluster).copies, is_offered)) return {};
   return Fail(ErrorCode::kPrecondition,

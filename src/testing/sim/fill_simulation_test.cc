@@ -148,11 +148,12 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
       if (past.time > record().UndeletedSince("db")) past.witnesses.erase(host.id);
     }
     const std::size_t at = host.id.value() - 1;
-    if (at < 2 && host.points.contains(now) && OneIn(2)) {
-      hosts_[1 - at].points.erase(now);
-      hosts_[1 - at].queued.erase(now);
-      must_arrive_.emplace(now, 1 - at);
-    }
+    if (at >= 2 || !host.points.contains(now) || OneIn(3)) return;
+    // The newest write has reached only one owner.
+    const std::size_t lacking = hosts_[1 - at].is_up && OneIn(2) ? at : 1 - at;
+    hosts_[lacking].points.erase(now);
+    hosts_[lacking].queued.erase(now);
+    must_arrive_.emplace(now, lacking);
   }
 
   void Boot(Host& host) {
@@ -252,8 +253,18 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
       target.points[time] = value;
       ++report.written;
     }
-    if (report.written > 0) ++counts_[range.earliest ? "last minutes" : "filled doubts"];
+    if (report.written > 0) CountFill(target.id);
     return report;
+  }
+
+  void CountFill(NodeId target) {
+    for (const model::CopyGap& gap : record().copies) {
+      if (gap.target != target || gap.stage != model::CopyGapStage::kWriting) continue;
+      EXPECT_TRUE(record().Filling().contains({gap.shard, target}));
+      ++counts_[gap.has_target_stopped ? "unstored writes"
+                : gap.is_last_minute() ? "unsent writes"
+                                       : "filled doubts"];
+    }
   }
 
   Instant Now() const override {
@@ -337,13 +348,15 @@ void RunFillSeeds(bool deletes, const std::vector<std::string>& reached) {
 }
 
 TEST(FillSimulation, BringsBackNoDeletedPoint) {
-  RunFillSeeds(true, {"deletes", "failed deletes", "unseen deletes", "deletes that meet a fill",
-                      "gateway restarts", "fills that a delete stops",
-                      "fills that an election stops", "last minutes", "filled doubts"});
+  RunFillSeeds(true,
+               {"deletes", "failed deletes", "unseen deletes", "deletes that meet a fill",
+                "gateway restarts", "fills that a delete stops", "fills that an election stops",
+                "unsent writes", "unstored writes", "filled doubts"});
 }
 
 TEST(FillSimulation, DeliversEveryLostPoint) {
-  RunFillSeeds(false, {"fills that an election stops", "last minutes", "filled doubts"});
+  RunFillSeeds(
+      false, {"fills that an election stops", "unsent writes", "unstored writes", "filled doubts"});
 }
 
 }  // namespace

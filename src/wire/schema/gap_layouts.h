@@ -58,11 +58,16 @@ struct Layout<model::NodeTimes> {
 template <>
 struct Layout<model::CopyGap> {
   using T = model::CopyGap;
-  static constexpr auto kRows = std::tuple{
-      Required(1, "shard", &T::shard),   Required(2, "source", &T::source),
-      Required(3, "target", &T::target), Required(4, "until", &T::until),
-      Required(5, "since", &T::since),   Required(6, "doubt", &T::doubt),
-      Required(7, "stage", &T::stage),   Required(8, "present_since", &T::present_since)};
+  static constexpr auto kRows =
+      std::tuple{Required(1, "shard", &T::shard),
+                 Required(2, "source", &T::source),
+                 Required(3, "target", &T::target),
+                 Required(4, "until", &T::until),
+                 Required(5, "since", &T::since),
+                 Required(6, "doubt", &T::doubt),
+                 Required(7, "stage", &T::stage),
+                 Required(8, "present_since", &T::present_since),
+                 Defaulted(9, "has_target_stopped", &T::has_target_stopped)};
 };
 
 template <>

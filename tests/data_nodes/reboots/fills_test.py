@@ -4,6 +4,7 @@
 import concurrent.futures
 import dataclasses
 import os
+import resource
 import secrets
 import shutil
 import time
@@ -77,6 +78,34 @@ class Fills(gap_kit.GapCase):
         self.cluster.wait_for_count("db", 16, 60)
         self.assertEqual(own_count(target), 16)
         self.wait_ok()
+
+    def test_the_owner_that_lacks_a_last_minute_is_not_read_during_its_fill(self):
+        source, target, other = self.begin(3, 3, {"merge-write-rate": "1000"}, uses_tls=True)
+        source.write("db", now_lines(8), consistency="all")
+        with self.off(target):
+            source.write("db", now_lines(20000))
+            source.kill()
+        for node in (target, source):
+            node.start()
+        pc.wait_for("the fill writes", lambda: own_count(target) > 8, 60, 0.2)
+        pc.wait_for("its gateway refuses reads", lambda: target.gateway.metrics()["shards_behind"], 10)
+        self.assertEqual((self.readiness(target), self.readiness(source)), ("incomplete", "ok"))
+        self.assertEqual({node.count("db") for node in (source, other) * 10}, {20008})
+        self.cluster.leader().kill()
+        self.wait_own_count(target, 20008, 120)
+        wait_status(self.cluster, "only the server is down", lambda found: codes(found) == {"peer-down"}, 120, 1)
+
+    def test_a_write_that_a_node_has_failed_to_store_just_before_its_crash_is_filled(self):
+        _, target = self.begin(2, servers=3, uses_tls=True)
+        target.write("db", now_lines(8), consistency="all")
+        self.wait_ok()
+        # Its writes to files now fail, although its disk has space.
+        resource.prlimit(target.process.pid, resource.RLIMIT_FSIZE, (0, 0))
+        target.write("db", now_lines(5000))
+        disk_kit.restart(target, self.cluster.leader().kill)
+        self.cluster.wait_for_count("db", 5008, 60)
+        self.assertEqual(own_count(target), 5008)
+        wait_status(self.cluster, "only the server is down", lambda found: codes(found) == {"peer-down"}, 120, 1)
 
     def test_a_disk_that_is_full_only_between_two_readings_of_the_statistics_is_filled(self):
         _, target = self.begin(2)
