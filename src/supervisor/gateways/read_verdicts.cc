@@ -6,17 +6,31 @@
 
 #include "base/digest.h"
 #include "model/jobs/shard_jobs.h"
+#include "model/lookups.h"
 #include "supervisor/losses/catch_up_watch.h"
 
 namespace almanac::supervisor {
 
-IncomingCopies FindIncomingCopies(const model::Cluster& cluster) {
-  IncomingCopies found;
+UnownedCopies UnownedWatch::Update(const model::Cluster& cluster,
+                                   const std::map<NodeId, ReadVerdict>& previous, Instant now) {
+  UnownedCopies found;
   for (const auto& job : model::JobsOf(cluster).jobs) {
     job->ForEachUnfinished([&](std::size_t /*position*/, const model::ShardTask& task) {
       if (task.step == model::TaskStep::kCopy) found[task.shard].insert(task.destination);
       return false;
     });
+  }
+  const auto earlier = std::exchange(disowned_at_, {});
+  for (const auto& [node, verdict] : previous) {
+    for (const ShardId id : verdict.behind) {
+      const model::ShardView shard = model::FindShard(cluster, id);
+      if (!shard || shard.owners->Contains(node)) continue;
+      const auto known = earlier.find({id, node});
+      const Instant since = known == earlier.end() ? now : known->second;
+      if (now - since >= kRefusalAfterDisowning) continue;
+      disowned_at_[{id, node}] = since;
+      found[id].insert(node);
+    }
   }
   return found;
 }
@@ -24,6 +38,7 @@ IncomingCopies FindIncomingCopies(const model::Cluster& cluster) {
 std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
                                          const std::set<NodeId>& restarted,
                                          const std::set<NodeId>& unchecked,
+                                         const UnownedCopies& unowned,
                                          const std::map<NodeId, ReadVerdict>& previous) {
   // If a refusal moved from one owner to the other, a query could meet both, and would fail.
   const auto was_served = [&](NodeId node, ShardId shard) {
@@ -37,10 +52,9 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
     if (!is_fit) verdict.behind.push_back(shard);
     verdict.id += DigestBuilder().Add(shard.value()).Add(std::uint64_t{is_fit}).Finish().value;
   };
-  const IncomingCopies incoming = FindIncomingCopies(judge.cluster());
   ForEachKeptShard(judge.cluster(), [&](const auto&, const auto&, const model::Shard& shard) {
-    const auto heirs = incoming.find(shard.id);
-    if (shard.owners.size() < 2 && heirs == incoming.end()) return;
+    const auto others = unowned.find(shard.id);
+    if (shard.owners.size() < 2 && others == unowned.end()) return;
     const fitness::JudgedShard judged = judge.OfShard(shard);
     bool accepts_next_best = false;
     bool accepts_silent_senders = false;
@@ -63,9 +77,9 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
     for (const fitness::JudgedCopy& copy : judged.copies) {
       if (fit_count > (is_fit(copy) ? 1 : 0)) cover(copy.id(), shard.id, is_fit(copy));
     }
-    if (heirs == incoming.end() || fit_count == 0) return;
-    for (const NodeId heir : heirs->second) {
-      if (judged.Find(heir) == nullptr) cover(heir, shard.id, /*is_fit=*/false);
+    if (others == unowned.end() || fit_count == 0) return;
+    for (const NodeId other : others->second) {
+      if (judged.Find(other) == nullptr) cover(other, shard.id, /*is_fit=*/false);
     }
   });
   std::erase_if(verdicts, [](const auto& each) { return each.second.behind.empty(); });

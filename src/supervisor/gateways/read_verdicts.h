@@ -6,11 +6,14 @@
 // Layer: supervisor/gateways. Pure.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <set>
+#include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "supervisor/fitness/judge.h"
 #include "wire/gateway_protocol.h"
 
@@ -26,17 +29,32 @@ struct ReadVerdict {
   std::vector<ShardId> recorded_damage{};
 };
 
-using IncomingCopies = std::map<ShardId, std::set<NodeId>>;
+/// Copies whose reads are refused although their nodes are no owners.
+using UnownedCopies = std::map<ShardId, std::set<NodeId>>;
 
-/// The copies that jobs are filling on nodes which do not own them yet. They count as behind,
-/// because other nodes can learn of a join before the gateway gets the verdict that follows it.
-[[nodiscard]] IncomingCopies FindIncomingCopies(const model::Cluster& cluster);
+/// Covers the delay of another node's metadata, and a query that has already chosen its owners.
+inline constexpr std::chrono::seconds kRefusalAfterDisowning{10};
+
+/// Other nodes and the gateway learn of a change of owners at different times. So a copy that a job
+/// is filling is refused before it joins, and an unfit one stays refused after it is disowned.
+///
+/// Thread-compatible.
+class UnownedWatch {
+ public:
+  /// `previous` was judged with the last result.
+  [[nodiscard]] UnownedCopies Update(const model::Cluster& cluster,
+                                     const std::map<NodeId, ReadVerdict>& previous, Instant now);
+
+ private:
+  std::map<std::pair<ShardId, NodeId>, Instant> disowned_at_;
+};
 
 /// Returns the verdicts of the nodes that are behind in a shard. The nodes in `restarted` count as
 /// starting. Those in `unchecked` may have missed writes, and are read only if no owner is fit.
 /// `previous` is the last result. Visits every shard group.
 [[nodiscard]] std::map<NodeId, ReadVerdict> JudgeReads(
     const fitness::Judge& judge, const std::set<NodeId>& restarted,
-    const std::set<NodeId>& unchecked, const std::map<NodeId, ReadVerdict>& previous);
+    const std::set<NodeId>& unchecked, const UnownedCopies& unowned,
+    const std::map<NodeId, ReadVerdict>& previous);
 
 }  // namespace almanac::supervisor

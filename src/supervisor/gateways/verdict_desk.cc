@@ -68,11 +68,12 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report) {
       can_reuse = false;
     }
   }
+  const UnownedCopies unowned = unowned_.Update(*cluster, verdicts_, clock_.Now());
   Inputs inputs{report.shards, cluster->index(), cluster->private_state().observations,
-                unfit,         unchecked,        FindIncomingCopies(*cluster)};
+                unfit,         unchecked,        unowned};
   if (can_reuse && inputs == inputs_) return;
   inputs_ = can_reuse ? std::move(inputs) : Inputs();
-  verdicts_ = JudgeReads(judge, restarted, unchecked, verdicts_);
+  verdicts_ = JudgeReads(judge, restarted, unchecked, unowned, verdicts_);
 }
 
 bool VerdictDesk::CanJudge(const CensusReport& report, NodeId id) const {

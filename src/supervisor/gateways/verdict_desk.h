@@ -57,10 +57,10 @@ class VerdictDesk {
     Instant until;
   };
   /// All that the verdicts depend on: the tally, the metadata, the nodes unfit for any read, the
-  /// unchecked nodes, and the incoming copies.
+  /// unchecked nodes, and the unowned copies.
   using Inputs = std::tuple<std::shared_ptr<const ShardTally>, MetaIndex,
                             std::shared_ptr<const model::Observations>, std::set<NodeId>,
-                            std::set<NodeId>, IncomingCopies>;
+                            std::set<NodeId>, UnownedCopies>;
 
   void Answer();
   void UpdateVerdicts(const CensusReport& report);
@@ -74,7 +74,8 @@ class VerdictDesk {
   Census& census_;
   const Clock& clock_;
 
-  Inputs inputs_;  ///< These two are confined to the worker.
+  Inputs inputs_;  ///< These three are confined to the worker.
+  UnownedWatch unowned_;
   std::map<NodeId, ReadVerdict> verdicts_;
 
   std::mutex mutex_;  ///< Guards the next two.

@@ -38,15 +38,20 @@ class Case(gateway_kit.GatewayCase):
         self.points += 50
 
     def assert_right_until(self, returned, reason):
-        """Counts through every ready node, for at least 6 s, and until the returned node has that readiness."""
-        began = time.monotonic()
+        """Counts through every ready node, for at least 6 s, and until the returned node has that readiness.
+
+        Returns how many shards its gateway has refused in each round.
+        """
+        began, refused = time.monotonic(), []
         while time.monotonic() < began + 6 or self.readiness(returned.tcp) != reason:
             self.assertLess(time.monotonic(), began + 120)
             for node in self.cluster.data:
                 if node is self.asker or self.readiness(node.tcp) == "ok":
                     self.assertEqual(node.count(DATABASE), self.points, f"{node.name}, {time.monotonic() - began} s")
+            refused.append(returned.gateway.metrics()["shards_behind"])
             time.sleep(0.02)
         self.assertGreater(returned.gateway.refusals("behind"), 0)
+        return refused
 
 
 class Returns(Case):
@@ -60,7 +65,9 @@ class Returns(Case):
         shutil.rmtree(owner.meta_dir)
         self.write(other)
         owner.start()
-        self.assert_right_until(owner, "unknown")
+        refused = self.assert_right_until(owner, "unknown")
+        # The refill disowns the copy meanwhile, and the asker can learn that later than the gateway.
+        self.assertEqual(refused, sorted(refused))
         self.cluster.must("add-data", owner.tcp)
         self.assert_right_until(owner, "ok")
 

@@ -1,10 +1,12 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which gateways refuse reads while a job moves shard 1 to node 3.
+// Which gateways refuse reads while the owners of shard 1 change.
 #include <gtest/gtest.h>
 
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,8 +27,10 @@ class IncomingCopy : public CatchingUp {
     Step();
     report_.review = std::make_shared<const CopyReview>();
     const fitness::Judge judge({report_, *cluster_, report_.taken_at_wall});
+    verdicts_ =
+        JudgeReads(judge, restarted_, {}, watch_.Update(*cluster_, verdicts_, now_), verdicts_);
     std::string nodes;
-    for (const auto& [node, verdict] : JudgeReads(judge, {}, {}, {})) {
+    for (const auto& [node, verdict] : verdicts_) {
       EXPECT_EQ(verdict.behind, std::vector{ShardId(1)});
       EXPECT_EQ(verdict.covered, verdict.behind);
       nodes += std::to_string(node.value());
@@ -47,7 +51,13 @@ class IncomingCopy : public CatchingUp {
     if (to == TaskStep::kAdmit) command.owners = {.shard = ShardId(1), .add = NodeId(3)};
     Commit(command);
   }
+
+  std::set<NodeId> restarted_;
+  UnownedWatch watch_;
+  std::map<NodeId, ReadVerdict> verdicts_;
 };
+
+using DisownedCopy = IncomingCopy;
 
 TEST_F(IncomingCopy, IsRefusedBeforeAndAfterItJoinsWithAMark) {
   StartCopy();
@@ -72,6 +82,24 @@ TEST_F(IncomingCopy, IsNotRefusedIfNoOwnerIsFit) {
   StartCopy();
   Leave(1);
   Leave(2);
+  EXPECT_EQ(Refusers(), "");
+}
+
+TEST_F(DisownedCopy, StaysRefusedUntilOtherNodesKnowTheNewOwners) {
+  restarted_ = {NodeId(2)};
+  EXPECT_EQ(Refusers(), "2");
+  Commit(model::RemoveShardOwner{ShardId(1), NodeId(2)});
+  EXPECT_EQ(Refusers(), "2");
+  Step(kRefusalAfterDisowning / 2);
+  EXPECT_EQ(Refusers(), "2");
+  Step(kRefusalAfterDisowning / 2);
+  EXPECT_EQ(Refusers(), "");
+  EXPECT_EQ(Refusers(), "");
+}
+
+TEST_F(DisownedCopy, IsStillReadIfItWasFit) {
+  EXPECT_EQ(Refusers(), "");
+  Commit(model::RemoveShardOwner{ShardId(1), NodeId(2)});
   EXPECT_EQ(Refusers(), "");
 }
 
