@@ -27,13 +27,15 @@ VERSION_0_9 = "d4a9a35"
 LEVEL_12 = "114e970"
 #: Version 0.11.0, which is also at feature level 12.
 VERSION_0_11 = "a76df53"
+#: Version 0.12.0.
+LEVEL_13 = "ff6aac8"
 
 ALL = (FIRST, LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9, LEVEL_10, LEVEL_11, VERSION_0_9,
-       LEVEL_12, VERSION_0_11)
+       LEVEL_12, VERSION_0_11, LEVEL_13)
 #: Only this release's programs must work with today's.
 LAST = ALL[-1]
 #: The last release's feature level. Below it, a server has no management routes.
-FLOOR_LEVEL = 12
+FLOOR_LEVEL = 13
 
 
 def prefix(commit: str) -> Path:

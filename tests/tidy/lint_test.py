@@ -103,9 +103,9 @@ class LintTest(unittest.TestCase):
         def git(*words):
             return subprocess.check_output(["git", "-c", "user.name=test", "-c", "user.email=test@example.org", *words],
                                            cwd=self.root, text=True).strip()
-        self.addCleanup(git, "tag", "-d", "a76df53")
+        self.addCleanup(git, "tag", "-d", "ff6aac8")
         git("add", "-A")
-        git("tag", "a76df53", git("commit-tree", "-m", "release", git("write-tree")))
+        git("tag", "ff6aac8", git("commit-tree", "-m", "release", git("write-tree")))
         exempt = [path for path in FAULTY if not path.startswith("src/")]
         self.lint(exempt=exempt, status=0)
         self.write("src/shared.h", FAULTY["src/shared.h"][0] + "\n")

@@ -5,7 +5,7 @@ import lint_cpp
 from lint_files import ROOT, output_of, run_tool
 
 #: Every file of it has passed the linters, with the analyzer.
-LAST_RELEASE = "a76df53"
+LAST_RELEASE = "ff6aac8"
 
 
 def has_same_code(path: str) -> bool:
