@@ -269,21 +269,20 @@ class Restarts(Project):
 
 
 class Upgrade(Project):
-    """From the files and the programs of 0.11.0, with the changelog's commands."""
-
-    def upgrade(self, *names):
+    def test_from_the_files_and_the_programs_of_the_last_release(self):
+        """The cluster has the index type of one that began before 0.12.0."""
         folder = self.engine.folder
-        self.derive_image("localhost/released", "COPY influxd-* /usr/bin/", released.programs(released.VERSION_0_11))
-        kit.run("git", "-C", harness.ROOT, "archive", f"--output={folder}/files.tar", released.VERSION_0_11, "deploy")
+        self.derive_image("localhost/released", "COPY influxd-* /usr/bin/", released.programs(released.LAST))
+        kit.run("git", "-C", harness.ROOT, "archive", f"--output={folder}/files.tar", released.LAST, "deploy")
         kit.run("tar", "-C", folder, "-xf", folder / "files.tar")
-        current, self.files = self.files, [folder / "deploy" / name for name in names]
+        (folder / "inmem.json").write_text(json.dumps(
+            {"services": {node: {"environment": {"INFLUXDB_DATA_INDEX_VERSION": "inmem"}} for node in NODES}}))
+        current, self.files = self.files, [folder / "deploy/compose.yaml", folder / "inmem.json"]
         self.environment["ALMANAC_IMAGE"] = "localhost/released"
         with self.running():
             self.first.write_points()
             self.files = current
             del self.environment["ALMANAC_IMAGE"]
-            if "compose.gateways.yaml" in names:
-                self.compose("down", "--remove-orphans")
             self.up()
             self.wait_served_by(*NODES)
             self.assertEqual([self.first.count(), self.second.count()], [100, 100])
@@ -302,12 +301,6 @@ class Upgrade(Project):
         self.first.query("DELETE FROM next WHERE \"name\" = 'a'")
         self.assertEqual([(self.first.count(), self.first.count("next"), self.first.count()) for _ in NODES],
                          [(100, 1, 100)] * 2)
-
-    def test_without_gateways(self):
-        self.upgrade("compose.yaml")
-
-    def test_with_gateways(self):
-        self.upgrade("compose.yaml", "compose.gateways.yaml")
 
 
 if __name__ == "__main__":

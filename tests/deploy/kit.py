@@ -45,16 +45,16 @@ def run(*command, timeout=300, **options):
     return done.stdout
 
 
-def bare_layer(*others):
-    """A tar archive with only /usr/bin/influxd, the other programs, and their libraries."""
+def bare_layer():
+    """A tar archive with only /usr/bin/influxd and its libraries."""
     program = data_node.real_program()
     if not program:
         raise unittest.SkipTest(f"needs {data_node.VARIABLE}")
-    linked = subprocess.run(["ldd", program.path, *others], capture_output=True, text=True, check=False).stdout
+    linked = subprocess.run(["ldd", program.path], capture_output=True, text=True, check=False).stdout
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w", dereference=True) as files:
         files.add(program.path, "usr/bin/influxd")
-        for path in {*others, *re.findall(r"(/\S+) \(0x", linked)}:
+        for path in set(re.findall(r"(/\S+) \(0x", linked)):
             files.add(path)
     return layer.getvalue()
 
@@ -62,7 +62,7 @@ def bare_layer(*others):
 def wrap_data_node(engine, tag):
     """Like the reference's public image, it runs as root and has an empty volume. It has no shell."""
     with tempfile.TemporaryDirectory() as context:
-        Path(context, "layer.tar").write_bytes(bare_layer("/bin/sleep"))  # For the Compose files of 0.11.0.
+        Path(context, "layer.tar").write_bytes(bare_layer())
         Path(context, "Containerfile").write_text("FROM scratch\nADD layer.tar /\nVOLUME /var/lib/influxdb\n")
         engine.call("build", "--network=host", "--pull=never", "--layers=false", *podman.LIMITS, "-t", tag, context)
 

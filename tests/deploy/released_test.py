@@ -16,7 +16,7 @@ from kit import harness, pc
 from release import HASTY, host, steps
 from traffic import SERIES, Traffic
 
-VERSION = "0.11.0"
+VERSION, TOO_OLD = "0.12.0", "0.11.0"
 PROGRAMS = ("influxd-meta", "influxd-ctl", "influxd-gateway")
 NEW_IMAGE = f"meta.image={images.META}:next"
 WEEK = 7 * 86400 * 10**9
@@ -30,7 +30,8 @@ class Case(release.Case):
         root = self.cluster.root
         kit.run("git", "-C", harness.ROOT, "archive", f"--output={root}/chart.tar", released.LAST, "deploy")
         kit.run("tar", "-C", root, "-xf", root / "chart.tar")
-        self.helm("install", *settings, chart=root / "deploy/helm/almanac", values=[])
+        chart = root / "deploy/helm/almanac"
+        self.helm("install", *settings, chart=chart, values=[f"--values={chart}/values-trial.yaml"])
         self.client().write_points()
 
     def kept(self):
@@ -60,20 +61,19 @@ class LastReleased(Case):
                        lambda: telegraf.post("/api/v1/prom/read", b"\0", db="db")[0] == 403, 20)
 
     def test_upgrade_under_writes(self):
-        self.install_released("meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s")
-        self.ctl("placement", "spread", "-db", "db")
+        """The cluster has the index type of one that began before 0.12.0."""
+        self.install_released("meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s", "data.env.INFLUXDB_DATA_INDEX_VERSION=inmem")
+        self.ctl("placement", "spread", "-force", "-db", "db")
         secrets, kept = self.cluster.secret("db-secrets"), self.kept()
         with Traffic(self.client()) as traffic:
-            # The third node starts before any other has a label.
             self.helm("upgrade", NEW_IMAGE, "data.replicas=3")
             self.assertEqual((self.members(), self.cluster.secret("db-secrets"), self.kept()), ((3, 3), secrets, kept))
-            self.assertNotIn("gateway", str(self.pod_spec("data")), "--reuse-values keeps the earlier defaults")
             self.assert_nodes_are_closed()
-            self.assert_keeps_inmem(1)
             self.assert_maintenance_works()
 
             self.helm("upgrade", NEW_IMAGE, "data.replicas=3", values=[])
             self.assertEqual(self.kept(), kept)
+            self.assert_keeps_inmem(1)
             self.until("all nodes answer through gateways", lambda: "on all data nodes" in self.ctl("status"))
         self.note(str(traffic.current))
         self.assertEqual(traffic.current.failed_writes[:9], [])
@@ -99,7 +99,8 @@ class TooOld(Case):
         (programs,), older = super().other_images().values(), {}
         for name, path in programs.items():
             older[name] = Path(os.environ[sandbox.FOLDER], name)
-            older[name].write_bytes(path.read_bytes().replace(f"almanac{VERSION}".encode(), b"almanac0.10.0"))
+            older[name].write_bytes(path.read_bytes().replace(f"almanac{VERSION}".encode(),
+                                                              f"almanac{TOO_OLD}".encode()))
             older[name].chmod(0o755)
         return {f"{images.META}:older": older}
 
@@ -109,16 +110,16 @@ class TooOld(Case):
             return self.pod_ids(), self.ctl("user", "list"), [(o.get("spec"), o.get("data")) for o in objects["items"]]
         self.install_released(*HASTY, f"meta.image={images.META}:older")
         before, kept = state(), self.kept()
-        with self.assertRaisesRegex(pc.ClusterError, "meta.image is older than 0.11.0"):
+        with self.assertRaisesRegex(pc.ClusterError, f"meta.image is older than {VERSION}"):
             self.helm("upgrade")
-        with self.assertRaisesRegex(pc.ClusterError, "has the version 1.8.11-almanac0.10.0") as refusal:
+        with self.assertRaisesRegex(pc.ClusterError, f"has the version 1.8.11-almanac{TOO_OLD}") as refusal:
             self.helm("upgrade", NEW_IMAGE)
         self.assertEqual(state(), before)
         self.cluster.shell(re.search(r"kubectl -n \w+ delete [\w =-]+", str(refusal.exception))[0])
         self.assertEqual(self.cluster.pods("db-meta"), {})
         self.helm("upgrade", NEW_IMAGE)
         self.assertEqual((self.members(), self.kept()), ((3, 2), kept))
-        self.assertNotIn("almanac0.10.0", self.ctl("show"))
+        self.assertNotIn(f"almanac{TOO_OLD}", self.ctl("show"))
         self.assert_points(1)
 
 
