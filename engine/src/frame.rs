@@ -68,7 +68,8 @@ impl Claims {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raft::eraftpb::Entry;
+    use crate::change::change_from_entry;
+    use raft::eraftpb::{Entry, EntryType};
 
     fn append(entries: &[(u64, u64)]) -> Message {
         let mut m = Message::default();
@@ -139,6 +140,31 @@ mod tests {
                 assert!(message.entries.iter().zip(whole.entries.iter()).all(|(cut, full)| cut == full), "{end}");
             }
         }
+    }
+
+    /// RUSTSEC-2024-0437: a codec that skips unknown groups recursively overflows its stack on these.
+    #[test]
+    fn nested_groups_are_refused_at_every_level() {
+        const START_OF_UNKNOWN_GROUP: u8 = (15 << 3) | 3;
+        let field = |number: u32, content: &[u8]| {
+            let mut bytes = Vec::new();
+            let mut stream = protobuf::CodedOutputStream::vec(&mut bytes);
+            stream.write_bytes(number, content).unwrap();
+            stream.flush().unwrap();
+            drop(stream);
+            bytes
+        };
+        let groups = vec![START_OF_UNKNOWN_GROUP; 1 << 20];
+        let in_entry = field(7, &groups);
+        let in_snapshot = field(9, &groups);
+        let in_metadata = field(9, &field(2, &groups));
+        let in_conf_state = field(9, &field(2, &field(1, &groups)));
+        for frame in [groups.clone(), in_entry, in_snapshot, in_metadata, in_conf_state] {
+            assert_eq!(parse(&frame.into()).unwrap_err(), Code::BadMessage);
+        }
+        assert!(change_from_entry(EntryType::EntryConfChange, &groups).is_err());
+        assert!(change_from_entry(EntryType::EntryConfChangeV2, &groups).is_err());
+        assert!(change_from_entry(EntryType::EntryConfChangeV2, &field(2, &groups)).is_err());
     }
 
     #[test]
