@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 4.4)
-project(almanac VERSION 0.12.0 LANGUAGES CXX)
+project(almanac VERSION 0.13.0 LANGUAGES CXX)
 
 # The newest cross compiler that conda-forge has is one release behind.
 set(gcc_min 16)

@@ -7,7 +7,7 @@
 openapi: 3.1.0
 info:
   title: Almanac metadata server
-  version: 0.12.0
+  version: 0.13.0
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
     Metadata of a clustered InfluxDB 1.x, replicated by Raft.
@@ -795,6 +795,10 @@ paths:
                   id: {type: string}
                   behind: {type: array, items: {type: integer}}
                   covered: {type: array, items: {type: integer}}
+                  changing:
+                    type: array
+                    items: {type: integer}
+                    description: The shards of `covered` whose other fit owners a job is about to disown. Ask again before you refuse one.
                   down-servers: {type: array, items: {type: string}, description: The HTTP addresses of the servers that are down.}
                   down-data-nodes: {type: array, items: {type: string}, description: The TCP addresses of the data nodes that are down.}
                   guard: {type: string, description: 'The id of `guarded`, which the gateway names in its next request.'}

@@ -5,7 +5,7 @@
 openapi: 3.1.0
 info:
   title: Almanac admin service
-  version: 0.12.0
+  version: 0.13.0
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
     In every metadata server, on a loopback address unless `[admin] bind-address` says otherwise. `x-right`: `none`, or

@@ -28,6 +28,7 @@ enum class FeatureLevel : std::uint32_t {
   kDoubts,         ///< Records of what copies may lack; NoteProcess.
   kCreates,        ///< A create without a policy changes no existing database; absences.
   kDefaults,       ///< The default rule and minimum, TruncateGroups, SetFreeSpace, NoteGaps.
+  kDeletes,        ///< The entries of 0.13.0.
   kEnd,
 };
 
@@ -37,7 +38,7 @@ enum class FeatureLevel : std::uint32_t {
 
 /// The level of the last release. Below it, a server only replays, serves data nodes and changes of
 /// membership, and raises the level. So only Apply() and the codecs know the earlier levels.
-inline constexpr FeatureLevel kFloorLevel = FeatureLevel::kCreates;
+inline constexpr FeatureLevel kFloorLevel = FeatureLevel::kDefaults;
 
 /// The highest level that this program can apply.
 inline constexpr FeatureLevel kSupportedLevel{LevelNumber(FeatureLevel::kEnd) - 1};

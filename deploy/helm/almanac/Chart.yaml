@@ -3,6 +3,6 @@
 apiVersion: v2
 name: almanac
 description: A clustered InfluxDB 1.x, with Almanac's meta servers and the data nodes of chengshiwen/influxdb-cluster
-version: 0.12.0
-appVersion: 0.12.0
+version: 0.13.0
+appVersion: 0.13.0
 kubeVersion: ">=1.25.0-0"

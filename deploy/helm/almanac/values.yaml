@@ -15,7 +15,7 @@ adminUser: admin
 
 meta:
   # Almanac has no public image. Build it, and push it to your registry.
-  image: almanac-meta:0.12.0
+  image: almanac-meta:0.13.0
   replicas: 3
   storage: 2Gi
   # Empty: the cluster's default class.

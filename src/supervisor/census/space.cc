@@ -59,7 +59,6 @@ std::optional<SpaceForShards> SpaceOf(const CensusReport& report, NodeId node) {
 
 std::optional<model::SetFreeSpace> NewFreeSpace(const model::Cluster& cluster,
                                                 const CensusReport& report) {
-  if (cluster.feature_level() < model::FeatureLevel::kDefaults) return std::nullopt;
   model::SetFreeSpace command;
   bool is_due = false;
   for (const DataNodeReport& node : report.nodes) {

@@ -138,8 +138,8 @@ void Recorder::Update(store::LeaderTerm* term) {
   const auto last = env_.report();
   std::erase_if(heard_, [&](const auto& each) { return last->Find(each.first) == nullptr; });
   for (const DataNodeReport& node : last->nodes) heard_[node.node.id].Update(node);
+  if (term == nullptr) return;
   const auto cluster = env_.store.cluster();
-  if (term == nullptr || cluster->feature_level() < model::FeatureLevel::kDefaults) return;
   const auto report = env_.ReportOf(*term);
   if (!report || report->nodes.empty()) return;
   const auto desk = term->Keep<DeleteDesk>();

@@ -10,7 +10,7 @@ from .site import Site, address
 #: Data nodes stamp points with their own clocks, so queries up to now() lack those of a node that is ahead.
 CLOCK_OFFSET_SECONDS_MAX = 5
 #: The oldest release whose servers may run beside those of this one.
-_OLDEST_RELEASE = (0, 11, 0)
+_OLDEST_RELEASE = (0, 12, 0)
 PURGE_WARNING = "`apt purge influxdb` erases all data in /var/lib/influxdb"
 #: The ports that each service calls.
 _CALLS = {"meta": {"meta": [8091, 8089], "data": [8088, 8086]}, "data": {"meta": [8091], "data": [8088]},

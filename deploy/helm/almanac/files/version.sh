@@ -8,9 +8,9 @@
 #   STOP              the command that stops them
 set -euo pipefail
 
-oldest=0.11.0
+oldest=0.12.0
 
-# Takes a version such as 1.8.11-almanac0.11.0.
+# Takes a version such as 1.8.11-almanac0.12.0.
 is_recent() {
   [[ $1 =~ almanac([0-9]+\.[0-9]+\.[0-9]+) ]] && printf '%s\n' $oldest "${BASH_REMATCH[1]}" | sort --version-sort --check=quiet
 }

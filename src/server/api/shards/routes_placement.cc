@@ -202,8 +202,6 @@ void StorePlacementChange(const CallPtr& call, const Change& command, bool is_dr
   const ApiContext& context = call->context();
   model::Applied applied;
   if (is_dry_run) {
-    const Status open = context.store.CheckFeature(model::RequiredLevel(command));
-    if (!open) return FailJobRequest(call, open.error());
     applied = model::Apply(context.store.view()->cluster, command, {});
   } else {
     const auto done = store::ExecuteAndWait(context.store, context.clock, command, call->origin());
