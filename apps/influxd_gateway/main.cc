@@ -23,6 +23,7 @@
 #include "base/os/posix_file_system.h"
 #include "base/os/service_manager.h"
 #include "base/random.h"
+#include "gateway/rebind.h"
 #include "gateway/setup.h"
 #include "http/client/environment.h"
 #include "http/server/server.h"
@@ -36,6 +37,9 @@ answers from it.
 
 Usage: influxd-gateway run [flags]
        influxd-gateway bind-address [flags]   prints the node's bind address
+       influxd-gateway rebind PORT=OTHER PROGRAM [ARGUMENT...]
+                    runs a data node, which binds OTHER in place of PORT, so
+                    that a gateway can listen on PORT without a redirect
        influxd-gateway version
 
   -config PATH      the data node's configuration file; its INFLUXDB_* variables
@@ -203,11 +207,25 @@ int PrintBindAddress(const Flags& flags) {
   return 0;
 }
 
+int Rebind(const std::vector<std::string>& arguments) {
+  const auto changes = arguments.size() < 3
+                           ? Fail(ErrorCode::kInvalid, "expected PORT=OTHER and a program")
+                           : gateway::ParsePortChanges(arguments[1]);
+  if (!changes) {
+    log::Failure("Wrong usage; see influxd-gateway help", {{"error", changes.error().message}});
+    return 2;
+  }
+  const Status ran = gateway::ExecRebound(*changes, {arguments.begin() + 2, arguments.end()});
+  log::Failure("Cannot start the node on another port", {{"error", ran.error().message}});
+  return 1;
+}
+
 int Main(const std::vector<std::string>& arguments) {
   log::DetectJournal(Variable("JOURNAL_STREAM"));
   log::Configure({});
   std::size_t at = !arguments.empty() && !arguments[0].starts_with('-') ? 1 : 0;
   const std::string command = at == 1 ? arguments[0] : "";
+  if (command == "rebind") return Rebind(arguments);
   Flags flags;
   flags.meta_servers = Variable("INFLUXD_GATEWAY_META_SERVERS");
   flags.refusal_socket = Variable("INFLUXD_GATEWAY_REFUSAL_SOCKET");
@@ -226,9 +244,10 @@ int Main(const std::vector<std::string>& arguments) {
   }
   if (!parsed || at < arguments.size() ||
       (command != "run" && command != "bind-address" && command != "version")) {
-    log::Failure("Wrong usage; see influxd-gateway help",
-                 {{"error", parsed ? "expected run, bind-address or version, and then only flags"
-                                   : parsed.error().message}});
+    log::Failure(
+        "Wrong usage; see influxd-gateway help",
+        {{"error", parsed ? "expected run, bind-address or version with only flags, or rebind"
+                          : parsed.error().message}});
     return 2;
   }
   if (command == "run") return Run(flags);
