@@ -158,6 +158,7 @@ void Conversation::JudgeRequest() {
   // The node's encoder panics on unsigned points, which ends its process.
   if (request->implied == ValueType::kUnsigned) return Refuse(Refusal::kUnsigned);
   request_ = std::move(*request);
+  request_.received_at = shared_.clock.Now();
   phase_ = Phase::kHeld;
   Resume();
 }

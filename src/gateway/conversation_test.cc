@@ -350,6 +350,30 @@ TEST_F(GatewayConversation, ACopyThatIsBehindIsRefusedOnlyIfOtherOwnersHaveEvery
   EXPECT_EQ(Open(ReadOf(21, "v")), ReadOf(21, "v"));
 }
 
+TEST_F(GatewayConversation, ARefusalThatRestsOnALeavingOwnerWaitsForANewerVerdict) {
+  const ReadVerdict moving{{ShardId(1)}, {ShardId(1), ShardId(2)}, {ShardId(2)}};
+  const std::string read = ReadOf(21, "v");
+  const auto hold_read = [&] {
+    Judge(moving);
+    clock_.Advance(Duration(1));
+    EXPECT_EQ(Open(read), "");
+    EXPECT_EQ(last().refusal(), std::nullopt);
+  };
+  hold_read();
+  Judge({{ShardId(1)}, {ShardId(1)}});
+  last().Resume();
+  EXPECT_EQ(Drain(last().to_node()), read) << "the node has become the only owner of shard 2";
+  hold_read();
+  Judge(moving);
+  last().Resume();
+  EXPECT_EQ(last().refusal(), Refusal::kBehind);
+  hold_read();
+  EXPECT_EQ(Open(ReadOf(21, "v", 3)), ReadOf(21, "v", 3)) << "other reads do not wait";
+  clock_.Advance(kVerdictWaitMax);
+  Open(read);
+  EXPECT_EQ(last().refusal(), Refusal::kBehind) << "absent servers cost only one wait";
+}
+
 TEST_F(GatewayConversation, ReadsWaitTwoSecondsForAVerdictOnThisStart) {
   const std::string earlier = shared_.gate.start();
   RestartNode();

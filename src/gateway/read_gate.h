@@ -18,8 +18,8 @@
 
 namespace almanac::gateway {
 
-/// How long reads wait for a verdict. There is one such wait after the node's first answer, and one
-/// from the first read after a verdict has become overdue.
+/// How long reads wait for a verdict. There is one such wait after the node's first answer, and at
+/// most one for each verdict: from the first read that finds it overdue, or needs it confirmed.
 inline constexpr std::chrono::seconds kVerdictWaitMax{2};
 /// The next verdict is overdue this long after the last one. Then either the servers are away, or
 /// this host has been, and may have missed writes.
@@ -46,7 +46,7 @@ class ReadGate {
   void NoteListening() { is_listening_ = true; }
   void NoteFirstAnswer(Instant now) {
     has_answered_ = true;
-    BeginWaitIfOverdue(now);
+    if (now >= overdue_at_) BeginWait(now);
   }
   void NoteEnd() { *this = ReadGate(start_ + 1); }
   /// A verdict on an earlier start is ignored.
@@ -54,7 +54,7 @@ class ReadGate {
                    Instant now) {
     if (start_name != start()) return;
     verdict_ = std::move(verdict);
-    expires_at_ = asked_at + kVerdictLife;
+    asked_at_ = asked_at;
     overdue_at_ = now + kVerdictOverdue;
     wait_end_.reset();
   }
@@ -65,7 +65,7 @@ class ReadGate {
   [[nodiscard]] std::optional<Instant> wait_end() const { return wait_end_; }
   /// Null if there is none, or it has expired.
   [[nodiscard]] const ReadVerdict* VerdictAt(Instant now) const {
-    return now < expires_at_ ? &verdict_ : nullptr;
+    return now < asked_at_ + kVerdictLife ? &verdict_ : nullptr;
   }
 
   [[nodiscard]] Admission Admit(const ReadRequest& request, Instant now) {
@@ -73,24 +73,32 @@ class ReadGate {
     if (!is_listening_) return Admission::kAbsent;
     const ReadVerdict* verdict = VerdictAt(now);
     if (verdict != nullptr && verdict->Refuses(request.shards)) {
-      return has_answered_ ? Admission::kBehind : Admission::kAbsent;
+      if (!has_answered_) return Admission::kAbsent;
+      // The asker may already know that the other owner has left, and would then fail the query.
+      // A verdict that was asked for after its request is at least as new as its metadata.
+      if (asked_at_ >= request.received_at || !verdict->IsChanging(request.shards)) {
+        return Admission::kBehind;
+      }
+      BeginWait(now);
+      return wait_end_ > now ? Admission::kHold : Admission::kBehind;
     }
     // A node can take minutes to start, and the verdict can change meanwhile.
     if (!has_answered_) return Admission::kHold;
-    BeginWaitIfOverdue(now);
+    if (now < overdue_at_) return Admission::kServe;
+    BeginWait(now);
     return wait_end_ > now ? Admission::kHold : Admission::kServe;
   }
 
  private:
-  void BeginWaitIfOverdue(Instant now) {
-    if (now >= overdue_at_ && !wait_end_) wait_end_ = now + kVerdictWaitMax;
+  void BeginWait(Instant now) {
+    if (!wait_end_) wait_end_ = now + kVerdictWaitMax;
   }
 
   std::uint64_t start_;
   bool is_listening_ = false;
   bool has_answered_ = false;
   ReadVerdict verdict_;
-  Instant expires_at_ = Instant::min();
+  Instant asked_at_ = Instant::min();
   Instant overdue_at_ = Instant::min();
   std::optional<Instant> wait_end_;
 };

@@ -169,6 +169,11 @@ bool ReadVerdict::Refuses(const std::vector<ShardId>& shards) const {
   return std::ranges::any_of(shards, is_in(behind)) && std::ranges::all_of(shards, is_in(covered));
 }
 
+bool ReadVerdict::IsChanging(const std::vector<ShardId>& shards) const {
+  return std::ranges::any_of(
+      shards, [&](ShardId shard) { return std::ranges::binary_search(changing, shard); });
+}
+
 std::uint64_t BigEndianNumber(std::string_view bytes) {
   std::uint64_t number = 0;
   for (const char byte : bytes) number = number << 8U | static_cast<unsigned char>(byte);

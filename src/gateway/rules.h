@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/strong_id.h"
 
 namespace almanac::gateway {
@@ -57,6 +58,7 @@ struct ReadRequest {
   /// Whether a stream that is reset after its first points fails the query. That holds for Flux and
   /// for calls such as `count(v)`. Other iterators enter a sorted merge, which drops errors.
   bool notices_cut = false;
+  Instant received_at = Instant::min();
 };
 /// Nothing if the message is malformed.
 [[nodiscard]] std::optional<ReadRequest> ParseReadRequest(ReadKind kind, std::string_view message);
@@ -76,14 +78,16 @@ struct ReadReply {
 /// it from the moment when its shards are loaded until it begins to stop.
 inline constexpr std::string_view kHarmlessQuestion("\x02\x1b\0\0\0\0\0\0\0\x04\x12\0\x1a\0", 14);
 
-/// The leader's judgment of a node's copies. Both lists are sorted.
+/// The leader's judgment of a node's copies. All lists are sorted.
 struct ReadVerdict {
-  std::vector<ShardId> behind{};   ///< The node's copies of these shards are unfit for reads.
-  std::vector<ShardId> covered{};  ///< Another owner of each of these shards is fit for reads.
+  std::vector<ShardId> behind{};    ///< The node's copies of these shards are unfit for reads.
+  std::vector<ShardId> covered{};   ///< Another owner of each of these shards is fit for reads.
+  std::vector<ShardId> changing{};  ///< Those of them that a job is about to take from that owner.
 
   /// After a refusal, the asker avoids the node for all shards of the request, and fails if one of
   /// them has no other owner.
   [[nodiscard]] bool Refuses(const std::vector<ShardId>& shards) const;
+  [[nodiscard]] bool IsChanging(const std::vector<ShardId>& shards) const;
 };
 
 /// Follows the frames after a reply's head, in constant memory. A node closes a stream in the same

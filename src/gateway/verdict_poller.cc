@@ -215,7 +215,9 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
   is_hurried_ = false;
   if (!std::exchange(logged_failure_, "").empty())
     log::Info("Got a verdict", {{"leader", leader_}});
-  env_.gate.NoteVerdict(start_, {SortedShardsIn(body, "behind"), SortedShardsIn(body, "covered")},
+  env_.gate.NoteVerdict(start_,
+                        {SortedShardsIn(body, "behind"), SortedShardsIn(body, "covered"),
+                         SortedShardsIn(body, "changing")},
                         asked_at, now);
   if (env_.on_down_members) env_.on_down_members(DownMembersIn(body));
   // The pause bounds the load if two gateways claim one node, and end each other's requests.

@@ -10,6 +10,17 @@
 #include "supervisor/losses/catch_up_watch.h"
 
 namespace almanac::supervisor {
+namespace {
+
+void AddCovered(ShardId shard, bool is_behind, bool is_changing, ReadVerdict* verdict) {
+  verdict->covered.push_back(shard);
+  if (is_behind) verdict->behind.push_back(shard);
+  if (is_changing) verdict->changing.push_back(shard);
+  const std::uint64_t flags = (is_behind ? 1U : 0U) + (is_changing ? 2U : 0U);
+  verdict->id += DigestBuilder().Add(shard.value()).Add(flags).Finish().value;
+}
+
+}  // namespace
 
 UnownedCopies UnownedWatch::Update(const model::Cluster& cluster,
                                    const std::map<NodeId, ReadVerdict>& previous, Instant now) {
@@ -35,6 +46,20 @@ UnownedCopies UnownedWatch::Update(const model::Cluster& cluster,
   return found;
 }
 
+LeavingOwners FindLeavingOwners(const model::Cluster& cluster) {
+  LeavingOwners found;
+  for (const auto& job : model::JobsOf(cluster).jobs) {
+    job->ForEachUnfinished([&](std::size_t /*position*/, const model::ShardTask& task) {
+      if (DisownsSource(task.kind)) found[task.shard].insert(task.source);
+      if (task.kind == model::TaskKind::kAdd) found[task.shard].insert(task.replaced);
+      // A cancelled task withdraws the owner that it has added.
+      if (job->state == model::JobState::kCancelling) found[task.shard].insert(task.destination);
+      return false;
+    });
+  }
+  return found;
+}
+
 std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
                                          const std::set<NodeId>& restarted,
                                          const std::set<NodeId>& unchecked,
@@ -46,12 +71,7 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
     return found != previous.end() && !std::ranges::binary_search(found->second.behind, shard);
   };
   std::map<NodeId, ReadVerdict> verdicts;
-  const auto cover = [&](NodeId node, ShardId shard, bool is_fit) {
-    ReadVerdict& verdict = verdicts[node];
-    verdict.covered.push_back(shard);
-    if (!is_fit) verdict.behind.push_back(shard);
-    verdict.id += DigestBuilder().Add(shard.value()).Add(std::uint64_t{is_fit}).Finish().value;
-  };
+  const LeavingOwners leaving = FindLeavingOwners(judge.cluster());
   ForEachKeptShard(judge.cluster(), [&](const auto&, const auto&, const model::Shard& shard) {
     const auto others = unowned.find(shard.id);
     if (shard.owners.size() < 2 && others == unowned.end()) return;
@@ -74,12 +94,20 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
     // After them come the owners that lack points only if a silent sender holds any.
     accepts_silent_senders = accepts_next_best && std::ranges::none_of(judged.copies, is_fit);
     const auto fit_count = std::ranges::count_if(judged.copies, is_fit);
+    const auto leavers = leaving.find(shard.id);
+    const auto cover = [&](NodeId node, bool is_behind) {
+      const bool is_changing =
+          leavers != leaving.end() && std::ranges::none_of(judged.copies, [&](const auto& other) {
+            return other.id() != node && is_fit(other) && !leavers->second.contains(other.id());
+          });
+      AddCovered(shard.id, is_behind, is_changing, &verdicts[node]);
+    };
     for (const fitness::JudgedCopy& copy : judged.copies) {
-      if (fit_count > (is_fit(copy) ? 1 : 0)) cover(copy.id(), shard.id, is_fit(copy));
+      if (fit_count > (is_fit(copy) ? 1 : 0)) cover(copy.id(), !is_fit(copy));
     }
     if (others == unowned.end() || fit_count == 0) return;
     for (const NodeId other : others->second) {
-      if (judged.Find(other) == nullptr) cover(other, shard.id, /*is_fit=*/false);
+      if (judged.Find(other) == nullptr) cover(other, /*is_behind=*/true);
     }
   });
   std::erase_if(verdicts, [](const auto& each) { return each.second.behind.empty(); });

@@ -22,8 +22,10 @@ namespace almanac::supervisor {
 struct ReadVerdict {
   std::vector<ShardId> covered{};  ///< The node's shards that have another owner fit for reads.
   std::vector<ShardId> behind{};   ///< Those of them for which its own copy is unfit.
-  std::uint64_t id = 0;            ///< A hash of all lists.
-  wire::DownMembers down{};        ///< The desk adds these, which are the same for all nodes.
+  /// The covered shards whose other fit owners are all about to be disowned by a job.
+  std::vector<ShardId> changing{};
+  std::uint64_t id = 0;      ///< A hash of all lists.
+  wire::DownMembers down{};  ///< The desk adds these, which are the same for all nodes.
   wire::DeleteGuard guard{};
   std::uint64_t recorded_deletes = 0;  ///< These two are receipts for the request's reports.
   std::vector<ShardId> recorded_damage{};
@@ -31,6 +33,10 @@ struct ReadVerdict {
 
 /// Copies whose reads are refused although their nodes are no owners.
 using UnownedCopies = std::map<ShardId, std::set<NodeId>>;
+
+/// The owners of each shard that an unfinished task will disown.
+using LeavingOwners = std::map<ShardId, std::set<NodeId>>;
+[[nodiscard]] LeavingOwners FindLeavingOwners(const model::Cluster& cluster);
 
 /// Covers the delay of another node's metadata, and a query that has already chosen its owners.
 inline constexpr std::chrono::seconds kRefusalAfterDisowning{10};

@@ -78,6 +78,15 @@ TEST_F(IncomingCopy, IsRefusedBesideASingleOwner) {
   EXPECT_EQ(Refusers(), "3");
 }
 
+TEST_F(IncomingCopy, IsChangingOnlyIfNoFitOwnerStays) {
+  StartCopy();
+  EXPECT_EQ(Refusers(), "3");
+  EXPECT_TRUE(verdicts_.at(NodeId(3)).changing.empty());
+  Commit(model::RemoveShardOwner{ShardId(1), NodeId(2)});
+  EXPECT_EQ(Refusers(), "3");
+  EXPECT_EQ(verdicts_.at(NodeId(3)).changing, std::vector{ShardId(1)});
+}
+
 TEST_F(IncomingCopy, IsNotRefusedIfNoOwnerIsFit) {
   StartCopy();
   Leave(1);

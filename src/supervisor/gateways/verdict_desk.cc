@@ -19,7 +19,10 @@ void VerdictDesk::Hold(VerdictRequest request) {
     term->Keep<DeleteDesk>()->Note(request.node, *request.deletes, *store_.view()->cluster, clock_);
   }
   Held other{std::move(request), clock_.Now() + wire::kReadVerdictHold};
-  if (const std::lock_guard lock(mutex_); !is_stopped_) std::swap(held_[other.request.node], other);
+  if (const std::lock_guard lock(mutex_); !is_stopped_) {
+    other.number = ++last_number_;
+    std::swap(held_[other.request.node], other);
+  }
   if (other.request.done) {
     other.request.done(Fail(ErrorCode::kUnavailable,
                             "this server is stopping, or has a newer request for the node"));
@@ -69,8 +72,13 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report) {
     }
   }
   const UnownedCopies unowned = unowned_.Update(*cluster, verdicts_, clock_.Now());
-  Inputs inputs{report.shards, cluster->index(), cluster->private_state().observations,
-                unfit,         unchecked,        unowned};
+  Inputs inputs{report.shards,
+                cluster->index(),
+                cluster->private_state().observations,
+                unfit,
+                unchecked,
+                unowned,
+                FindLeavingOwners(*cluster)};
   if (can_reuse && inputs == inputs_) return;
   inputs_ = can_reuse ? std::move(inputs) : Inputs();
   verdicts_ = JudgeReads(judge, restarted, unchecked, unowned, verdicts_);
@@ -105,8 +113,8 @@ void VerdictDesk::Answer() {
   const auto replica = store_.consensus();
   if (!replica || !replica->leadership().is_serving) return EndAll("this server no longer leads");
   std::unique_lock lock(mutex_);
-  std::map<NodeId, std::uint64_t> starts;
-  for (const auto& [id, held] : held_) starts[id] = held.request.start;
+  // A request that arrives from now on needs a later round, whose facts are newer than it is.
+  const std::uint64_t last_number = last_number_;
   lock.unlock();
   const auto report = census_.report();
   UpdateVerdicts(*report);
@@ -117,9 +125,10 @@ void VerdictDesk::Answer() {
   const std::uint64_t common = HashOfDownMembers(down) + guard.id;
   std::vector<Task> answers;
   lock.lock();
-  for (const auto& [id, start] : starts) {
-    const auto found = held_.find(id);
-    if (found == held_.end() || found->second.request.start != start) continue;
+  for (auto next = held_.begin(); next != held_.end();) {
+    const auto found = next++;
+    if (found->second.number > last_number) continue;
+    const NodeId id = found->first;
     const auto behind = verdicts_.find(id);
     const bool can_judge = CanJudge(*report, id);
     const std::uint64_t present = common + (behind == verdicts_.end() ? 0 : behind->second.id);

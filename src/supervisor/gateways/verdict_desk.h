@@ -55,12 +55,13 @@ class VerdictDesk {
   struct Held {
     VerdictRequest request;
     Instant until;
+    std::uint64_t number = 0;  ///< In the order of arrival.
   };
   /// All that the verdicts depend on: the tally, the metadata, the nodes unfit for any read, the
-  /// unchecked nodes, and the unowned copies.
+  /// unchecked nodes, the unowned copies, and the leaving owners.
   using Inputs = std::tuple<std::shared_ptr<const ShardTally>, MetaIndex,
                             std::shared_ptr<const model::Observations>, std::set<NodeId>,
-                            std::set<NodeId>, UnownedCopies>;
+                            std::set<NodeId>, UnownedCopies, LeavingOwners>;
 
   void Answer();
   void UpdateVerdicts(const CensusReport& report);
@@ -78,8 +79,9 @@ class VerdictDesk {
   UnownedWatch unowned_;
   std::map<NodeId, ReadVerdict> verdicts_;
 
-  std::mutex mutex_;  ///< Guards the next two.
+  std::mutex mutex_;  ///< Guards the next three.
   std::map<NodeId, Held> held_;
+  std::uint64_t last_number_ = 0;
   bool is_stopped_ = false;
   WorkerPool worker_{"verdicts", 1, 1};
 };
