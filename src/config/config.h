@@ -85,6 +85,7 @@ struct ShardsConfig {
   std::optional<bool> auto_repair;
   bool auto_recompute = true;
   bool auto_refill = true;
+  bool expect_gateways = true;  ///< Otherwise a data node without a gateway gets only a note.
   /// Whether the leader reads /debug/vars periodically: on, off, or auto, which follows
   /// verification.
   std::string node_statistics = "auto";

@@ -72,6 +72,7 @@ std::vector<ConfigKey> MakeKeys() {
       ALMANAC_KEY("shards", "auto-repair", shards.auto_repair),
       ALMANAC_KEY("shards", "auto-recompute", shards.auto_recompute),
       ALMANAC_KEY("shards", "auto-refill", shards.auto_refill),
+      ALMANAC_KEY("shards", "expect-gateways", shards.expect_gateways),
       ALMANAC_KEY("shards", "node-statistics", shards.node_statistics),
       ALMANAC_KEY("shards", "debug-user", shards.debug_user),
       ALMANAC_SECRET("shards", "debug-password", shards.debug_password),

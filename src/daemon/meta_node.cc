@@ -250,7 +250,8 @@ server::HealthSources MetaNode::Parts::HealthFrom() {
           [this] { return supervisor.deletes().running(); },
           [this] { return supervisor.jobs().DelayedDeletions(); },
           [this] { return supervisor.jobs().SlowMerges(); },
-          [this] { return expiries.warnings(); }};
+          [this] { return expiries.warnings(); },
+          config.shards.expect_gateways};
 }
 
 server::MetricsSources MetaNode::Parts::MetricsFrom() {

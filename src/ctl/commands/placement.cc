@@ -56,13 +56,9 @@ void PrintPlacementNotes(Invocation& invocation, const boost::json::object& repl
       spread.push_back(http::JsonText(database, "name"));
     }
   }
-  const auto split_note = [&](const std::vector<std::string>& names) {
-    if (http::JsonFlag(reply, "all-gateways")) {
-      return "Note: the limits in docs/gateway.md#limits apply to the split " +
-             NameList("database", names, kAdvisedDatabasesMax);
-    }
-    return "Note: some queries on the split " + NameList("database", names, kAdvisedDatabasesMax) +
-           " return nothing at random";
+  const auto split_note = [](const std::vector<std::string>& names) {
+    return "Note: the limits in docs/gateway.md#limits apply to the split " +
+           NameList("database", names, kAdvisedDatabasesMax);
   };
   if (!moving_split.empty()) PrintWrapped(split_note(moving_split), invocation.out());
   if (!moving.empty()) {
@@ -181,10 +177,7 @@ CommandResult ListMinReplicas(JobClient& client, const PlacementFlags& flags) {
   if (!reply) return std::unexpected(reply.error());
   Invocation& invocation = client.invocation();
   invocation.SetAnswer(boost::json::serialize(*reply));
-  // A server of an earlier release has no minimum.
-  const std::uint64_t minimum =
-      std::max<std::uint64_t>(http::JsonNumber(*reply, "min-replicas"), 1);
-  invocation.out() << "Minimum of replicas: " << minimum << "\n";
+  invocation.out() << "Minimum of replicas: " << http::JsonNumber(*reply, "min-replicas") << "\n";
   std::vector<TableRow> rows = {{"Exception", "Minimum", "Inherited"}};
   for (const boost::json::object& database : http::JsonObjects(*reply, "databases")) {
     if (!http::JsonFlag(database, "own-minimum")) continue;

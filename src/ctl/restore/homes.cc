@@ -174,7 +174,7 @@ void RestorePlacementPlanner::WarnOfNewSplits(const backup::SavedBackup& saved,
   review->warnings.push_back(
       "the rule spread will split " + NameList("database", names, kSplitNamedMax) + " over " +
       FormatCount(target.nodes.size(), "data node") +
-      ", so that without gateways some queries return nothing at random; run " +
+      ", so the limits in docs/gateway.md#limits will apply; run " +
       (has_stored_rule ? "" : "`placement together` before the restore, or ") +
       "`placement together -db NAME` and `rebalance` afterwards");
 }
@@ -203,8 +203,8 @@ CommandResult RestorePlacementPlanner::ChooseRules(const backup::RestoreSelectio
       continue;
     review->warnings.push_back("the backup kept database " + name +
                                " together, but this cluster has the rule spread for it, "
-                               "so it is split, and without gateways some queries return nothing "
-                               "at random; to gather it afterwards, run "
+                               "so it is split, and the limits in docs/gateway.md#limits "
+                               "apply; to gather it afterwards, run "
                                "`placement together -db NAME`, then `rebalance`");
   }
   return {};
@@ -238,9 +238,8 @@ CommandResult RestorePlacementPlanner::Choose(const backup::SavedBackup& saved,
     review->warnings.push_back(
         "too few data nodes have room for all of database " + database.name + " (" +
         FormatBytes(database.bytes) +
-        "), so it gets the rule spread and is split, and without gateways some queries return "
-        "nothing at random; "
-        "when there is room, run `placement together -db NAME`, then `rebalance`");
+        "), so it gets the rule spread and is split, and the limits in docs/gateway.md#limits "
+        "apply; when there is room, run `placement together -db NAME`, then `rebalance`");
   }
   return {};
 }

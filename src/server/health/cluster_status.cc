@@ -14,6 +14,7 @@
 #include "model/lookups.h"
 #include "server/health/disks.h"
 #include "server/health/gap_reasons.h"
+#include "server/health/gateway_reasons.h"
 #include "server/health/node_reasons.h"
 #include "server/health/notes.h"
 #include "server/health/placement_reasons.h"
@@ -256,8 +257,11 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   AddUnregistered(facts, &status.reasons);
   AddCertificates(facts, &status);
   AddUnsafeQueriers(facts, &status);
-  if (!health.leader_http.empty()) status.reasons.append_range(GapReasons(facts));
-  if (!health.leader_http.empty()) AddPlacementReasons(facts, &status);
+  if (!health.leader_http.empty()) {
+    status.reasons.append_range(GapReasons(facts));
+    AddPlacementReasons(facts, &status);
+    AddGatewayReasons(facts, &status);
+  }
   std::ranges::stable_sort(status.reasons, std::greater<>(), SeverityOf);
   if (!status.reasons.empty()) status.verdict = SeverityOf(status.reasons.front());
   status.verified = CountVerified(facts);

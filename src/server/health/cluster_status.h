@@ -47,6 +47,7 @@ struct ClusterFacts {
   std::vector<supervisor::DelayedDeletion> delayed_deletions{};
   std::map<NodeId, std::uint64_t> slow_merges{};  ///< See JobDriver::SlowMerges().
   std::vector<HealthReason> refused_expiries{};
+  bool expects_gateways = false;  ///< False if the operator accepts data nodes without a gateway.
 };
 
 struct ServerStatus {

@@ -126,6 +126,7 @@ ClusterFacts GatherCluster(const HealthSources& sources) {
   if (sources.refused_expiries) facts.refused_expiries = sources.refused_expiries();
   facts.instant = sources.clock.Now();
   facts.verifies = sources.verifies;
+  facts.expects_gateways = sources.expects_gateways;
   facts.watches_activity = sources.census.watches_activity();
   return facts;
 }

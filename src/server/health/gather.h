@@ -48,6 +48,7 @@ struct HealthSources {
   std::function<std::vector<supervisor::DelayedDeletion>()> delayed_deletions = nullptr;
   std::function<std::map<NodeId, std::uint64_t>()> slow_merges = nullptr;
   std::function<std::vector<HealthReason>()> refused_expiries = nullptr;
+  bool expects_gateways = true;  ///< As in ClusterFacts.
 };
 
 /// Never blocks.

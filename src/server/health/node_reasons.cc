@@ -108,10 +108,9 @@ HealthReason DownNodeReason(const supervisor::CensusReport& census,
                             supervisor::fitness::Conditions is) {
   HealthReason reason{.code = "data-node-down",
                       .text = DataNodeName(node) + " is down: " + node.problem,
-                      .advice = node.gateway_start
-                                    ? "check that its host and its gateway run, and then start or "
-                                      "restart the node if it is still down"
-                                    : "start or restart it",
+                      .advice =
+                          "check that its host runs, and its gateway if it has one; then start or "
+                          "restart the node if it is still down",
                       .dangerous = {DataNodeRemoval(census, node)}};
   reason.advice += "; only if it is lost permanently, ";
   if (CanHealReplace(census, node)) {

@@ -121,11 +121,25 @@ TEST_F(NodeReasonsTest, AfterAHealTheNextStepIsTheRemoval) {
   EXPECT_FALSE(healed.dangerous.at(0).is_premature);
 }
 
-TEST_F(NodeReasonsTest, TheAdviceForADownNodeNamesAGatewayOnlyIfItHadOne) {
+TEST_F(NodeReasonsTest, TheAdviceNamesTheGatewayOfANodeThatThisLeaderHasNeverReached) {
   node_.state = supervisor::DataNodeState::kDown;
-  EXPECT_THAT(Assessed().reasons.at(0).advice, ::testing::StartsWith("start or restart it; only"));
+  EXPECT_THAT(Assessed().reasons.at(0).advice, ::testing::HasSubstr("its gateway"));
+}
+
+TEST_F(NodeReasonsTest, ABareNodeIsAWarningUnlessItIsAccepted) {
+  const auto is_noted = [&] {
+    return std::ranges::contains(Assessed().notes, "no-gateways", &HealthReason::code);
+  };
+  facts_.expects_gateways = true;
+  EXPECT_EQ(CodesNow(), Codes()) << "a node that has not responded may have a gateway";
+  node_.last_contact = facts_.now;
+  EXPECT_EQ(CodesNow(), Codes{"no-gateways"});
+  EXPECT_FALSE(is_noted());
+  facts_.expects_gateways = false;
+  EXPECT_EQ(CodesNow(), Codes());
+  EXPECT_TRUE(is_noted());
   node_.gateway_start = 1;
-  EXPECT_THAT(Assessed().reasons.at(0).advice, ::testing::HasSubstr("its host and its gateway"));
+  EXPECT_FALSE(is_noted());
 }
 
 TEST_F(NodeReasonsTest, WhileDnsFailsNoAdviceGivesUpANodeOrAServer) {

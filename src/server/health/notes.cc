@@ -84,22 +84,6 @@ void AddRestoredShards(const ClusterFacts& facts, std::vector<HealthReason>* out
   }
 }
 
-constexpr std::size_t kNamesInNoteMax = 3;
-
-void AddSilentGateways(const supervisor::CensusReport& census, std::vector<HealthReason>* out) {
-  std::vector<std::string> nodes;
-  for (const supervisor::DataNodeReport& node : census.nodes) {
-    if (node.is_gateway_silent) nodes.push_back(node.node.tcp_address);
-  }
-  if (nodes.empty()) return;
-  out->push_back({.code = "gateway-silent",
-                  .text = "the gateway of " + NameList("data node", nodes, kNamesInNoteMax) +
-                          " does not reach the leader, so it also serves reads that lack points",
-                  .advice =
-                      "the gateway's log names the cause; check its SSL_CERT_FILE, the node's "
-                      "meta-internal-shared-secret, and the network to the meta servers"});
-}
-
 /// Two servers have no majority without each other, so they tolerate no more than one does.
 void AddFewServers(const std::vector<ServerStatus>& servers, std::vector<HealthReason>* out) {
   if (servers.size() > 2) return;
@@ -204,7 +188,6 @@ std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
                                       const std::vector<ServerStatus>& servers) {
   std::vector<HealthReason> notes;
   AddMaintenance(facts, servers, &notes);
-  AddSilentGateways(*facts.health.census, &notes);
   if (facts.querier_silence >= kQuerierSilenceMax) {
     notes.push_back(
         {.code = "continuous-queries-idle",

@@ -28,18 +28,11 @@ void AddSplitDatabases(const ClusterFacts& facts, const std::set<std::string>& s
   HealthReason& note = out->emplace_back(HealthReason{
       .code = "databases-split",
       .text = "the shards of " + supervisor::placement::NameDatabases(split) +
-              " have different owners, so queries can return nothing at random; gateways prevent "
-              "that, but Flux and Prometheus reads need the rule together",
-      .advice = "keep each database together, if it fits on one data node"});
-  if (facts.health.census->HasAllGateways()) {
-    note.text = "the shards of " + supervisor::placement::NameDatabases(split) +
-                " have different owners, so SLIMIT and SOFFSET can return wrong series, rows with "
-                "equal times can change their order, and Flux and Prometheus reads can fail or be "
-                "silently wrong";
-    note.advice = "if you need those, " + note.advice + "; see docs/gateway.md#limits";
-  } else {
-    note.advice += "; otherwise see docs/gateway_setup.md";
-  }
+              " have different owners, so SLIMIT and SOFFSET can return wrong series, rows with "
+              "equal times can change their order, and Flux and Prometheus reads can fail or be "
+              "silently wrong",
+      .advice = "if you need those, keep each database together, if it fits on one data node; see "
+                "docs/gateway.md#limits"});
   model::JobId job;
   for (const auto& [database, id] : supervisor::placement::JobsChangingOwners(*facts.cluster)) {
     if (split.contains(database)) job = std::max(job, id);
@@ -83,20 +76,6 @@ void AddDividedGroups(const supervisor::CensusReport& census, std::vector<Health
                           " have several shards, so SLIMIT and SOFFSET can return wrong series",
                   .advice = "if you need those, copy the points into a new database with restore "
                             "-merge; see docs/placement.md#groups-with-several-shards"});
-}
-
-void AddLongPools(const supervisor::CensusReport& census, std::vector<HealthReason>* out) {
-  std::vector<std::string> nodes;
-  for (const supervisor::DataNodeReport& node : census.nodes) {
-    if (node.has_long_pool) nodes.push_back(node.node.tcp_address);
-  }
-  if (nodes.empty() || census.nodes.size() < 2) return;
-  out->push_back({.code = "pool-idle-time",
-                  .text = "pool-max-idle-time is above 2s on " +
-                          NameList("data node", nodes, kPlacementNamesMax) +
-                          ", so queries can return nothing after the restart of a gateway",
-                  .advice = "set pool-max-idle-time = \"2s\" under [coordinator], and restart each "
-                            "of those nodes and its gateway, one at a time"});
 }
 
 /// Whether only an inherited exception keeps a policy of the database at one replica.
@@ -180,16 +159,9 @@ void AddSingleReplicas(const model::Cluster& cluster, std::vector<HealthReason>*
 
 void AddPlacementReasons(const ClusterFacts& facts, ClusterStatus* status) {
   const supervisor::CensusReport& census = *facts.health.census;
-  std::set<std::string> split(census.shards->split.begin(), census.shards->split.end());
-  if (!split.empty() && !census.NodesWithoutGateway().empty()) {
-    const std::set<std::string> staying =
-        supervisor::placement::StayingSplit(*census.cluster, split);
-    AddSplitDatabases(facts, staying, &status->reasons);
-    for (const std::string& name : staying) split.erase(name);
-  }
-  AddSplitDatabases(facts, split, &status->notes);
+  AddSplitDatabases(facts, {census.shards->split.begin(), census.shards->split.end()},
+                    &status->notes);
   AddDividedGroups(census, &status->notes);
-  AddLongPools(census, &status->reasons);
   AddInheritedReplicas(*facts.cluster, &status->reasons);
   AddSingleReplicas(*facts.cluster, &status->notes);
 }

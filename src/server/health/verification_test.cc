@@ -145,9 +145,10 @@ TEST(Verification, ASplitDatabaseWaitsForItsRefillInsteadOfARebalance) {
       report.shards = std::make_shared<const ShardTally>(tally);
       facts.health.census = std::make_shared<const CensusReport>(report);
       const server::ClusterStatus status = AssessCluster(facts);
-      // It is a note only while a job gathers the database.
-      const bool has_job = !model::JobsOf(world.cluster()).jobs.empty();
-      for (const HealthReason& reason : has_job ? status.notes : status.reasons) {
+      // The nodes are bare and accepted, so the split warns until a job gathers the database.
+      EXPECT_EQ(std::ranges::contains(status.reasons, "no-gateways", &HealthReason::code),
+                model::JobsOf(world.cluster()).jobs.empty());
+      for (const HealthReason& reason : status.notes) {
         if (reason.code == "databases-split") return reason.commands;
       }
       return std::vector<std::string>();

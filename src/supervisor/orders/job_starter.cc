@@ -461,8 +461,7 @@ Result<PlannedJob> PlanJob(const ShardOrder& order, std::shared_ptr<const model:
         order.kind == OrderKind::kHeal || !AbsentNodes(order, planned.nodes).empty();
     planned.moves = GroupIntoMoves(*planned.cluster, now, restores, &planned.tasks, &planned.homes);
   }
-  planned.notes =
-      placement::QueryImpactNotes(*planned.cluster, planned.tasks, census.HasAllGateways());
+  planned.notes = placement::QueryImpactNotes(*planned.cluster, planned.tasks);
   std::ranges::move(planned.plan.notes, std::back_inserter(planned.notes));
   WarnOfReplicaMerges(layout.shards, &planned);
   WarnOfLosses(census, &planned);

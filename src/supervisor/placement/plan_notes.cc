@@ -19,13 +19,9 @@ namespace {
 
 constexpr std::size_t kNotedDatabasesMax = 5;
 
-std::string SplitNote(const std::set<std::string>& names, bool has_all_gateways,
-                      const std::string& remedy) {
-  const std::string split =
-      NameDatabases(names) + (names.size() == 1 ? " is" : " are") + " split after this job, so ";
-  if (has_all_gateways) return split + "the limits in docs/gateway.md#limits apply; " + remedy;
-  return split + "some queries return nothing at random; " + remedy +
-         " (not needed if all data nodes have gateways)";
+std::string SplitNote(const std::set<std::string>& names, const std::string& remedy) {
+  return NameDatabases(names) + (names.size() == 1 ? " is" : " are") +
+         " split after this job, so the limits in docs/gateway.md#limits apply; " + remedy;
 }
 
 /// Removes `leaving` and adds `joining`. Either may be no node.
@@ -113,8 +109,7 @@ bool LacksReplicas(const model::Cluster& cluster, const model::Database& databas
 }
 
 std::vector<std::string> QueryImpactNotes(const model::Cluster& cluster,
-                                          const std::vector<model::ShardTask>& tasks,
-                                          bool has_all_gateways) {
+                                          const std::vector<model::ShardTask>& tasks) {
   model::PlannedOwners planned = OwnersAfterActiveJobs(cluster);
   std::map<std::string_view, const model::Database*> changed;
   std::set<std::string> uploaded;
@@ -132,13 +127,11 @@ std::vector<std::string> QueryImpactNotes(const model::Cluster& cluster,
   }
   std::vector<std::string> notes;
   if (!together.empty()) {
-    notes.push_back(
-        SplitNote(together, has_all_gateways, "to gather the shards, run `rebalance` afterwards"));
+    notes.push_back(SplitNote(together, "to gather the shards, run `rebalance` afterwards"));
   }
   if (!spread.empty()) {
     notes.push_back(
-        SplitNote(spread, has_all_gateways,
-                  "to avoid that, run `placement together -db NAME`, then `rebalance`"));
+        SplitNote(spread, "to avoid that, run `placement together -db NAME`, then `rebalance`"));
   }
   if (!uploaded.empty()) {
     notes.push_back("SHOW statements on " + NameDatabases(uploaded) +

@@ -33,10 +33,8 @@ namespace almanac::supervisor::placement {
 
 /// Returns notes on the databases that `tasks` leave split (model::IsSplit()), and on those whose
 /// SHOW statements will wait for an upload. It assumes that the active jobs succeed, and visits
-/// every shard group of the databases whose owners change. `has_all_gateways`: each data node has a
-/// gateway, so only the gateway's limits apply to a split database.
+/// every shard group of the databases whose owners change.
 [[nodiscard]] std::vector<std::string> QueryImpactNotes(const model::Cluster& cluster,
-                                                        const std::vector<model::ShardTask>& tasks,
-                                                        bool has_all_gateways);
+                                                        const std::vector<model::ShardTask>& tasks);
 
 }  // namespace almanac::supervisor::placement

@@ -45,8 +45,10 @@ def example(site: Site, name: str, host: str = "") -> str:
 
 def settings(site: Site, host: str, service: str) -> Json:
     name = Path(CONFIGS[service]).name
-    kept = index_type.settings(site, host) if service == "data" else {}
-    return configs.parse(example(site, name, host), name) | kept | site.settings(host, service)
+    own = index_type.settings(site, host) if service == "data" else {}
+    if service == "meta" and not site.options["gateways"]:
+        own = {"shards.expect-gateways": False}
+    return configs.parse(example(site, name, host), name) | own | site.settings(host, service)
 
 
 def node(site: Site, host: str, service: str) -> Json:

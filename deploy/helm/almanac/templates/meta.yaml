@@ -14,6 +14,9 @@
   "INFLUXDB_META_HTTPS_PRIVATE_KEY" "/run/tls/tls.key"
   "INFLUXDB_META_DATA_USE_TLS" "true") }}
 {{- end }}
+{{- if not (.Values.gateway | default dict).enabled }}
+{{- $_ := set $env "INFLUXDB_SHARDS_EXPECT_GATEWAYS" "false" }}
+{{- end }}
 {{- if .Values.zones.enabled }}
 {{- $_ := set $env "INFLUXDB_SHARDS_ZONE_LABEL" "zone" }}
 {{- end }}
