@@ -50,7 +50,7 @@ def start_nodes(stack: contextlib.ExitStack, bin_dir: str, builds: dict[str, str
         owners[database] = [*pair]
         gated += pair
     for owner in gated:
-        stack.callback(owner.gateway.remove)
+        stack.callback(owner.gateway.kill)
     for node in (asker, *bare, *gated):
         stack.callback(node.kill)
         cluster.ctl("add-data", node.start().tcp).check_returncode()
@@ -156,12 +156,10 @@ def read_rate(asker: data_node.DataNode, gated: list[gated_node.GatedNode], roun
 
 
 def prepare() -> data_node.Program:
-    """Enters a network namespace, and returns the real data node."""
+    """Returns the real data node."""
     program = data_node.real_program()
     if program is None:
         sys.exit(f"set {data_node.VARIABLE} to the reference's influxd")
-    if problem := gated_node.enter_namespace():
-        sys.exit(problem)
     return program
 
 

@@ -19,9 +19,7 @@ COMMANDS = ("status", "show", "show-shards", "placement", "min-replicas", "usage
 
 
 def new_cluster() -> scenario.Cluster:
-    cluster = wide_kit.one_server(verify_interval="0s", move_grace="500ms")
-    cluster.keeps_defaults = True
-    return cluster.form()
+    return wide_kit.one_server(verify_interval="0s", move_grace="500ms").form()
 
 
 def add_databases(cluster: scenario.Cluster, count: int) -> None:

@@ -34,16 +34,8 @@ SEED = None
 class Cluster(pc.Cluster):
     """A cluster that prints the logs' ends when its test fails."""
 
-    #: Most tests start each job themselves, so form() otherwise turns off `auto-refill`, unless a test has set it.
-    keeps_defaults = False
-
     def __init__(self, size=3, settings=None):
         super().__init__(BIN, size=size, settings=settings)
-
-    def form(self):
-        for node in () if self.keeps_defaults else self.nodes:
-            node.environment.setdefault("INFLUXDB_SHARDS_AUTO_REFILL", "false")
-        return super().form()
 
     def __exit__(self, kind, *rest):
         if kind is not None:

@@ -18,8 +18,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / folder) for folder in ("scripts/lib", "scripts/lib/nodes")]
 
-import gated_node  # noqa: E402
 import process_cluster as pc  # noqa: E402
+import redirected_gateway  # noqa: E402
 
 SCRIPT = ROOT / "packaging/gateway-refusal"
 HIERARCHY = Path("/sys/fs/cgroup", "" if os.path.exists("/sys/fs/cgroup/cgroup.controllers") else "unified")
@@ -125,7 +125,7 @@ class OverIpv6(Script):
 
 
 if __name__ == "__main__":
-    if reason := gated_node.enter_namespace() if os.access(OWN_GROUP, os.W_OK) else "cannot create a control group":
+    if reason := redirected_gateway.enter_namespace() if os.access(OWN_GROUP, os.W_OK) else "cannot create a control group":
         print("skipped: " + reason)
         sys.exit(77)
     unittest.main()

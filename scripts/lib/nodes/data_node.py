@@ -160,13 +160,18 @@ class DataNode:
         """A node that has joined a cluster serves only after a meta server has sent it the metadata."""
         # INFLUXDB_* variables would override the configuration file, including its addresses and reporting-disabled.
         environment = {name: value for name, value in os.environ.items() if not name.startswith("INFLUXDB_")}
-        command = [*self.settings.prefix, self.program.path, "-config", self.write_config(), *self._flags]
+        command = [*self.settings.prefix, *self._launcher(), self.program.path, "-config", self.write_config(),
+                   *self._flags]
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(command, stdin=self._stdin, stdout=log, stderr=log,
                                             start_new_session=True, env={"GOMAXPROCS": "1", **environment})
         if wait:
             self.wait_up()
         return self
+
+    def _launcher(self) -> list[str]:
+        """A command that replaces itself by the node."""
+        return []
 
     def wait_up(self, seconds: float = 30) -> None:
         def is_up() -> bool:

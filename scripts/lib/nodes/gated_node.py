@@ -1,87 +1,65 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""A data node behind influxd-gateway, for tests and benchmarks.
+"""A data node with its gateway, for the demo, tests and benchmarks.
 
-The node keeps its address. In a network namespace of this process, nftables sends the node's callers to the gateway,
-and gives the node a second address, which only the gateway uses.
+The gateway listens on the node's TCP address, and `influxd-gateway rebind` gives the node another port.
 """
 import contextlib
-import ctypes
 import http.client
 import os
 import signal
-import socket
 import subprocess
 from pathlib import Path
 
 import process_cluster as pc
 from data_node import DataNode, Program, Settings
 
-_CLONE_NEWNET = 0x40000000
-_RULES = """table ip gateways {
-  map routes { type ipv4_addr . inet_service : ipv4_addr . inet_service; }
-  chain output { type nat hook output priority -100; dnat ip addr . port to ip daddr . tcp dport map @routes; }
-}"""
+PROGRAM = "influxd-gateway"
 
 
-def enter_namespace() -> str:
-    """Moves this process to a new network with only loopback. Returns why that is impossible, or "".
-
-    Call it before any thread, socket or server exists.
-    """
-    if ctypes.CDLL(None, use_errno=True).unshare(_CLONE_NEWNET) != 0:
-        return "cannot create a network namespace: " + os.strerror(ctypes.get_errno())
-    try:
-        subprocess.run(["ip", "link", "set", "lo", "up"], check=True, timeout=60)
-        subprocess.run(["nft", "-f", "-"], input=_RULES, text=True, check=True, timeout=60)
-    except (FileNotFoundError, subprocess.CalledProcessError) as error:
-        return f"cannot redirect ports with ip and nft: {error}"
-    return ""
-
-
-def _change_route(verb: str, *addresses: str) -> None:
-    """Fails outside the namespace, where the map does not exist."""
-    parts = (f"{socket.gethostbyname(host)} . {port}" for host, port in (each.split(":") for each in addresses))
-    subprocess.run(["nft", f"{verb} element ip gateways routes {{ {' : '.join(parts)} }}"], check=True, timeout=60)
+def why_not_rebind(bin_dir: str) -> str:
+    """Why this host cannot run a GatedNode, or ""."""
+    done = subprocess.run([os.path.join(bin_dir, PROGRAM), "rebind", "1=2", "true"], capture_output=True, text=True,
+                          timeout=60)
+    return "" if done.returncode == 0 else done.stderr.strip() or f"{PROGRAM} ended with {done.returncode}"
 
 
 class Gateway:
-    """The gateway of one node. After kill() the node is unreachable, and after remove() it is bare."""
+    """The gateway of one node, on the node's host. While it does not run, the node's TCP address refuses callers."""
 
     def __init__(self, bin_dir: str, node: DataNode) -> None:
-        self._program, self._node = os.path.join(bin_dir, "influxd-gateway"), node
-        self._listen, self.to_node, self._metrics = (f"{pc.LOOPBACK}:{pc.free_port()}" for _ in range(3))
+        #: A test of upgrades names the program of another release here.
+        self.program = os.path.join(bin_dir, PROGRAM)
+        self._node, self.node_port, self._metrics_port = node, pc.free_port(), pc.free_port()
         self.name = node.name + "-gateway"
         # It is outside the node's directory, which tests fill and replace.
         self.log = Path(node.root).with_name(self.name + ".log")
         self.process: subprocess.Popen[bytes] | None = None
-        self._redirected = ""
+
+    @property
+    def to_node(self) -> str:
+        """The address at which a caller bypasses the gateway."""
+        return f"{self._node.tcp.rpartition(':')[0]}:{self.node_port}"
+
+    @property
+    def _listen(self) -> str:
+        return self._node.tcp
+
+    @property
+    def _metrics(self) -> str:
+        host = self._node.settings.host if self._node.settings.prefix else pc.LOOPBACK
+        return f"{host}:{self._metrics_port}"
 
     def start(self) -> None:
-        """The node must have been started before, because that writes the configuration file."""
-        if self._redirected != self._node.tcp:
-            self.remove()
-            _change_route("add", self.to_node, self._node.tcp)
-        self._launch()
-        if not self._redirected:
-            _change_route("add", self._node.tcp, self._listen)
-            self._redirected = self._node.tcp
-
-    def _launch(self, *prefix: str) -> None:
+        """The node's configuration file must exist."""
         environment = {name: value for name, value in os.environ.items() if not name.startswith("INFLUXDB_")}
-        command = [*prefix, self._program, "run", "-config", os.path.join(self._node.root, "influxdb.conf"),
+        command = [*self._node.settings.prefix, self.program, "run",
+                   "-config", os.path.join(self._node.root, "influxdb.conf"),
                    "-listen", self._listen, "-node", self.to_node, "-metrics", self._metrics]
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             start_new_session=True, env=environment)
         pc.wait_for(f"{self.name} serves its metrics; see {self.log}", self.metrics, 30)
-
-    def remove(self) -> None:
-        if self._redirected:
-            _change_route("delete", self._redirected)
-            _change_route("delete", self.to_node)
-            self._redirected = ""
-        self.kill()
 
     def alive(self) -> bool:
         return self.process is not None and self.process.poll() is None
@@ -121,21 +99,35 @@ class Gateway:
 
 
 class GatedNode(DataNode):
-    """Its start also starts the gateway, which outlives the node until `gateway.remove()`."""
+    """Its start also starts the gateway, which outlives the node until `gateway.kill()`."""
+
+    pool_idle_time = "2s"
 
     def __init__(self, bin_dir: str, program: Program, root: str, settings: Settings | None = None,
                  addresses: tuple[str, str] | None = None) -> None:
         super().__init__(program, root, settings, addresses)
-        self.pool_idle_time = "2s"
         self.gateway = Gateway(bin_dir, self)
+        #: Whether the next start has a gateway.
+        self.has_gateway = True
+        self._rebind = [os.path.join(bin_dir, PROGRAM), "rebind"]
         self._config = ""
 
     def start(self, wait: bool = True) -> DataNode:
         if self.gateway.has_crashed():
             raise pc.ClusterError(f"{self.gateway.name} has crashed: {self.gateway.tail()}")
         config = Path(self.write_config()).read_text(encoding="utf-8")
-        if config != self._config or not self.gateway.alive():
+        if config != self._config or not self.has_gateway:
             self._config = config
             self.gateway.kill()
+        if self.has_gateway and not self.gateway.alive():
             self.gateway.start()
         return super().start(wait)
+
+    def _launcher(self) -> list[str]:
+        return [*self._rebind, f"{self.tcp.rpartition(':')[2]}={self.gateway.node_port}"] if self.has_gateway else []
+
+    def restart_with_gateway(self, has_gateway: bool) -> None:
+        """Takes the gateway out, or puts it back in."""
+        self.stop()
+        self.has_gateway = has_gateway
+        self.start()

@@ -24,7 +24,6 @@ class Case(unittest.TestCase):
         single = self.enterContext(kit.Cluster(1))
         single.begin(1, copies=1)
         self.cluster = self.enterContext(kit.Cluster(1))
-        self.cluster.keeps_defaults = True
         self.cluster.form().join_data(4, kit.QUICK)
         if rule == "spread":
             self.cluster.must("placement", rule, "-force")

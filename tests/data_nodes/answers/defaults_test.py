@@ -24,7 +24,6 @@ PROVISIONING = (f"CREATE DATABASE {DATABASE} WITH DURATION 0s SHARD DURATION 1d 
 class Case(job_kit.JobCase):
     def begin_default(self, nodes, keys=None):
         self.cluster = self.enterContext(kit.Cluster(1, keys))
-        self.cluster.keeps_defaults = True
         self.cluster.form()
         self.settings = kit.QUICK
         self.addCleanup(self.print_jobs)

@@ -93,7 +93,6 @@ class Placement(unittest.TestCase):
 
     def test_rebalance_moves_whole_databases(self):
         with kit.Cluster(1) as cluster:
-            cluster.keeps_defaults = True
             cluster.form().must("min-replicas", "1")
             self.assertTrue(cluster.answer("placement", "together", "-if-new")["stored"])
             (first,) = cluster.join_data(1, QUICK)

@@ -29,7 +29,6 @@ def logged(node):
 class EventsCase(unittest.TestCase):
     def form(self, cluster):
         """Three servers with the admin ann, as whom influxd-ctl runs from then on."""
-        cluster.keeps_defaults = True
         with mock.patch.object(pc, "CTL_FLAGS", ["-auth-type", "jwt", "-secret", SECRET]):
             token = {"Authorization": "Bearer " + cluster.ctl("token", "-exp", "10m").stdout.strip()}
             for node in cluster.nodes:

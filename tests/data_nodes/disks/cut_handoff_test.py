@@ -23,7 +23,6 @@ class CutHandoff(unittest.TestCase):
     def begin(self, shards, start=START):
         self.start = start
         self.cluster = self.enterContext(kit.Cluster(1))
-        self.cluster.keeps_defaults = True
         self.sender = self.cluster.form().new_data(SETTINGS)
         self.enterContext(disk_kit.handoff_volume(self.sender, 8 << 20))
         self.cluster.must("add-data", self.sender.start().tcp)

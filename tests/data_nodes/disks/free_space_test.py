@@ -27,7 +27,6 @@ def megabyte(number, day=0):
 class FreeSpace(unittest.TestCase):
     def begin(self, servers=1):
         self.cluster = self.enterContext(kit.Cluster(servers))
-        self.cluster.keeps_defaults = True
         self.cluster.form()
 
     def add(self):

@@ -24,8 +24,8 @@ class NameServer(socketserver.UDPServer):
     failing: frozenset[str] = frozenset()
 
     def __init__(self, case: unittest.TestCase) -> None:
-        if not scenario.GATEWAYS or ctypes.CDLL(None).unshare(_CLONE_NEWNS) != 0:
-            case.skipTest("it needs the network namespace of --gateways, and the right to mount")
+        if not scenario.IS_ISOLATED or ctypes.CDLL(None).unshare(_CLONE_NEWNS) != 0:
+            case.skipTest("it needs scenario.isolate(), and the right to mount")
         super().__init__(("127.0.0.1", 53), socketserver.BaseRequestHandler)
         case.addCleanup(self.server_close)
         with tempfile.NamedTemporaryFile(buffering=0) as settings:

@@ -80,7 +80,6 @@ class GapCase(unittest.TestCase):
               has_small_disks: bool = True) -> list[GatedNode]:
         """Returns the owners of the database `db` first. `keys` are of [shards]."""
         self.cluster = self.enterContext(scenario.Cluster(servers))
-        self.cluster.keeps_defaults = True
         for server in self.cluster.nodes:
             server.environment = {f"INFLUXDB_SHARDS_{key.upper().replace('-', '_')}": value
                                   for key, value in (keys or {}).items()}

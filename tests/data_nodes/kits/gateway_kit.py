@@ -30,12 +30,12 @@ class GatewayCase(tls_kit.TlsCase, volume_kit.VolumeCase):
     sections: data_node.Sections = SLOW_HANDOFF
 
     def begin_spread(self, layout: Layout, servers: int = 1) -> list[Node]:
-        if not (scenario.REAL and scenario.GATEWAYS):
-            self.skipTest("it needs --nodes real and --gateways")
+        if not scenario.REAL:
+            self.skipTest("it needs --nodes real")
         self.layout = layout
         self.form(data_node.Settings(announce_interval="300ms", index=layout.index, extra=self.sections),
                   volume_kit.REFILLING, servers, layout.uses_tls)
-        nodes = self.cluster.join_data(4, self.settings)
+        nodes = self.cluster.spread().join_data(4, self.settings)
         self.cluster.create_database(DATABASE, layout.replicas)
         single = self.enterContext(kit.Cluster(1))
         single.uses_gateways = False

@@ -17,7 +17,7 @@ from typing import Any
 
 import operator_kit
 import scenario
-from scenario import data_node, pc
+from scenario import gated_node, pc
 
 sys.path += [os.path.join(scenario.ROOT, "tests", folder) for folder in ("chaos", "crash")]
 
@@ -79,7 +79,7 @@ class Host:
     number: int
     disk: mounts.Image
     server: pc.Node
-    node: data_node.DataNode
+    node: gated_node.GatedNode
 
     def blank_files(self, pattern: str) -> list[Path]:
         """The files below the node's directory that are empty or have only zero bytes."""
@@ -93,7 +93,7 @@ class Host:
 
 
 class Cluster(operator_kit.Cluster):
-    """Each host runs a meta server and a real data node with tsi1. The data nodes have not been added yet."""
+    """Each host runs a meta server and a real data node with tsi1 and a gateway. The data nodes have not been added yet."""
 
     def __init__(self, file_system: type[mounts.Image], size: int = 3) -> None:
         super().__init__(0)
@@ -106,7 +106,7 @@ class Cluster(operator_kit.Cluster):
             self._hardware = stack.pop_all()
 
     def __exit__(self, kind: type[BaseException] | None, *rest: Any) -> None:
-        for process in (*self.data, *self.nodes):
+        for process in (*self.data, *self.gateways, *self.nodes):
             process.kill()
         self._hardware.close()
         super().__exit__(kind, *rest)
@@ -117,12 +117,14 @@ class Cluster(operator_kit.Cluster):
         server = pc.Node(self.bin_dir, disk.where, f"meta{number + 1}", f"{address}:8091", f"{address}:8089",
                          {"allow-insecure": True})
         server.hostname, server.environment = address, {"INFLUXDB_SHARDS_MOVE_GRACE": "500ms"}
-        node = data_node.DataNode(scenario.REAL, os.path.join(disk.where, f"data{number + 1}"),
-                                  dataclasses.replace(operator_kit.QUICK, host=address, index="tsi1"),
-                                  (f"{address}:8088", f"{address}:8086"))
+        node = gated_node.GatedNode(self.bin_dir, scenario.REAL, os.path.join(disk.where, f"data{number + 1}"),
+                                    dataclasses.replace(operator_kit.QUICK, host=address, index="tsi1"),
+                                    (f"{address}:8088", f"{address}:8086"))
         for process in (server, node):
             process.log = os.path.join(self.root, process.name + ".log")  # A cut must not shorten it.
+        node.gateway.log = Path(self.root, node.gateway.name + ".log")
         self.nodes.append(server)
+        self.gateways.append(node.gateway)
         self.data.append(node)
         self.hosts.append(Host(number, disk, server, node))
         self._enter_namespace(self.hosts[-1])
@@ -138,7 +140,7 @@ class Cluster(operator_kit.Cluster):
 
     def cut(self, *hosts: Host) -> None:
         """Afterwards their disks are mounted again, so that a test can inspect what is left."""
-        processes = [process for host in hosts for process in (host.node, host.server) if process.alive()]
+        processes = [each for host in hosts for each in (host.node, host.node.gateway, host.server) if each.alive()]
         for process in processes:
             process.pause()  # No host may notice that another one has gone first.
         for host in hosts:

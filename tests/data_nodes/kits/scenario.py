@@ -2,8 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The base of scenarios that run against both fake and real data nodes.
 
-A scenario file ends with `scenario.main()`. It accepts `--nodes fake|real`, `--gateways`, and the options of
-tests/cluster/harness.py.
+A scenario file ends with `scenario.main()`. It accepts `--nodes fake|real`, and the options of tests/cluster/harness.py.
 """
 import argparse
 import os
@@ -21,6 +20,7 @@ import data_node  # noqa: E402
 import gated_node  # noqa: E402
 import harness  # noqa: E402
 import process_cluster as pc  # noqa: E402
+import redirected_gateway  # noqa: E402
 import shard_load  # noqa: E402
 import shard_rpc  # noqa: E402
 
@@ -31,22 +31,22 @@ START = 19675 * DAY
 
 #: The real data node of this run; None selects the fake.
 REAL: data_node.Program | None = None
-#: The data nodes of this run are behind gateways.
-GATEWAYS = False
+#: This process has a network of its own, in which a scenario may set rules and invent addresses.
+IS_ISOLATED = False
 
 
 class Cluster(harness.Cluster):
     """Meta servers (`nodes`) and data nodes (`data`). Leaving the `with` block kills all of them.
 
-    Most scenarios need to choose the owners, so form() selects spread databases and no minimum of replicas, unless
-    the cluster `keeps_defaults`.
+    It has the shipped settings: gateways, databases that are kept together, at least two replicas, and automatic
+    refills and repairs. A scenario asks for others with spread(), or with `copies=1` of create_database().
     """
 
     def __init__(self, size: int = 3, settings: Mapping[str, object] | None = None) -> None:
         super().__init__(size, settings)
         self.data: list[data_node.DataNode] = []
         #: Whether the data nodes that are created from now on get a gateway.
-        self.uses_gateways = GATEWAYS
+        self.uses_gateways = True
         self.gateways: list[gated_node.Gateway] = []
 
     def __exit__(self, kind: type[BaseException] | None, *rest: Any) -> None:
@@ -56,17 +56,16 @@ class Cluster(harness.Cluster):
                 print(f"--- {node.name}, http {node.http}, tcp {node.tcp}\n{node.tail()}", file=sys.stderr)
         crashes = [f"{each.name} has crashed: {each.tail()}" for each in self.gateways if each.has_crashed()]
         for gateway in self.gateways:
-            gateway.remove()
+            gateway.kill()
             if kind is not None:
                 print(f"--- {gateway.name}\n{gateway.tail()}", file=sys.stderr)
         super().__exit__(kind, *rest)
         if crashes:
             raise pc.ClusterError("\n".join(crashes))
 
-    def form(self) -> Self:
-        super().form()
-        if not self.keeps_defaults and all(node.bin_dir == self.bin_dir for node in self.nodes):
-            self.place_as_the_reference()
+    def spread(self) -> Self:
+        """Later shard groups are spread over all data nodes."""
+        self.must("placement", "spread", "-force")
         return self
 
     def new_data(self, settings: data_node.Settings | None = None,
@@ -75,7 +74,7 @@ class Cluster(harness.Cluster):
         program = REAL or data_node.fake_program(self.bin_dir)
         root = os.path.join(self.root, f"data{len(self.data) + 1}")
         if self.uses_gateways:
-            gated = gated_node.GatedNode(self.bin_dir, program, root, settings, addresses)
+            gated = gated_node.GatedNode(harness.BIN, program, root, settings, addresses)
             self.gateways.append(gated.gateway)
             self.data.append(gated)
         else:
@@ -101,10 +100,15 @@ class Cluster(harness.Cluster):
         pc.Writer(self.nodes).write(harness.wire.encode_command(harness.wire.command(kind, **fields)))
 
     def create_database(self, name: str, copies: int = 2, shard_duration: str = "1d") -> None:
-        """Creates a database with the default policy "rp"; waits until running nodes know it."""
+        """Creates a database with the default policy "rp"; waits until running nodes know it.
+
+        A database with one copy gets an exception from the minimum of replicas.
+        """
         running = [node for node in self.data if node.alive() and node.meta_servers()]
         running[0].query(f'CREATE DATABASE "{name}" WITH DURATION INF REPLICATION {copies} '
                          f'SHARD DURATION {shard_duration} NAME "rp"')
+        if copies == 1:
+            self.must("min-replicas", "1", "-db", name)
         for node in running:
             pc.wait_for(f"{node.name} knows {name}", lambda node=node: name in node.databases(), 20, 0.05)
 
@@ -207,25 +211,22 @@ def use_real_nodes() -> None:
         sys.exit(SKIPPED)
 
 
-def use_gateways() -> None:
-    """Enters a network namespace, so call it before any cluster exists. Exits if that is impossible."""
-    global GATEWAYS
-    GATEWAYS = True
-    if why_not := gated_node.enter_namespace():
+def isolate() -> None:
+    """Enters a network namespace without a route out, so call it before main(). Exits if that is impossible."""
+    global IS_ISOLATED
+    if why_not := redirected_gateway.enter_namespace():
         print("skipped: " + why_not)
         sys.exit(SKIPPED)
+    IS_ISOLATED = True
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("--nodes", choices=("fake", "real"), default="fake")
-    parser.add_argument("--gateways", action="store_true")
     options, sys.argv[1:] = parser.parse_known_args()
     # A scenario has its own authorities. Each command would parse the caller's too, within its time to connect.
     for name in ("SSL_CERT_FILE", "SSL_CERT_DIR"):
         os.environ.pop(name, None)
     if options.nodes == "real":
         use_real_nodes()
-    if options.gateways:
-        use_gateways()
     harness.main()

@@ -10,7 +10,6 @@ import json
 import os
 import shutil
 import ssl
-import subprocess
 import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -20,7 +19,7 @@ import operator_kit
 import scenario
 import shipped_kit
 from certificate_kit import SECRET, self_signed
-from scenario import data_node, gated_node, pc
+from scenario import data_node, pc
 
 sys.path.append(os.path.join(scenario.ROOT, "tests", "chaos"))
 
@@ -31,18 +30,6 @@ EAST, WEST, THIRD = SITES = ("east", "west", "third")
 BETWEEN_CENTRES = Link(30, 1000)
 TO_THIRD = Link(120, 20)
 ADMIN = ("admin", "a long password")
-
-_REDIRECT = """table ip gateway {
-  chain prerouting { type nat hook prerouting priority -100; tcp dport 8088 dnat to %s; }
-}"""
-
-
-class _HostGateway(gated_node.Gateway):
-    def start(self) -> None:
-        host, prefix = self._node.settings.host, self._node.settings.prefix
-        self._listen, self.to_node, self._metrics = f"{host}:8087", self._node.tcp, f"{host}:8085"
-        self._launch(*prefix)
-        subprocess.run([*prefix, "nft", "-f", "-"], input=_REDIRECT % self._listen, text=True, check=True, timeout=60)
 
 
 class Cluster(operator_kit.Cluster):
@@ -81,9 +68,7 @@ class Cluster(operator_kit.Cluster):
         if scenario.REAL:  # The fake has no HTTPS, without which the servers send no password.
             settings = dataclasses.replace(settings, http_tls=self._tls, auth=True, extra={
                 **settings.extra, "http": {"pprof-enabled": True, "pprof-auth-enabled": True}})
-        node = self.new_data(settings, (f"{host}:8088", f"{host}:8086"))
-        if isinstance(node, gated_node.GatedNode):
-            node.gateway = self.gateways[-1] = _HostGateway(self.bin_dir, node)
+        self.new_data(settings, (f"{host}:8088", f"{host}:8086"))
 
     def place_of(self, member: pc.Node | data_node.DataNode) -> int:
         return [*self.nodes, *self.data].index(member)

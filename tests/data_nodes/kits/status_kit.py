@@ -21,18 +21,7 @@ def status(cluster: scenario.Cluster, server: pc.Node | None = None) -> Status:
         raise ValueError(done.stdout + done.stderr)
     found = dict(json.loads(done.stdout))
     assert done.returncode == ("ok", "warning", "critical").index(found["verdict"]), done
-    return found if cluster.keeps_defaults else accepting_splits(found)
-
-
-def accepting_splits(found: Status) -> Status:
-    """Turns the warning of split databases into a note, for a scenario that spreads them without gateways."""
-    warnings = [each for each in found["causes"] if each["code"] == "databases-split"]
-    if not warnings:
-        return found
-    reasons, causes = ([each for each in found[key] if each["code"] != "databases-split"]
-                       for key in ("reasons", "causes"))
-    return {**found, "reasons": reasons, "causes": causes, "notes": found["notes"] + warnings,
-            "verdict": found["verdict"] if reasons else "ok"}
+    return found
 
 
 def codes(found: Status) -> set[str]:

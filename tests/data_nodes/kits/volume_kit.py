@@ -11,7 +11,9 @@ import job_kit
 from job_kit import Node
 from scenario import pc
 
-REFILLING = {"auto-refill": "true", "move-grace": "2s"}
+REFILLING = {"move-grace": "2s"}
+#: For a scenario in which the operator runs the refill.
+NO_REFILL = {"auto-refill": "false"}
 _PARTS = ("data", "wal")
 
 

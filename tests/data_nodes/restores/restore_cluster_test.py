@@ -222,7 +222,6 @@ class Rebuild(unittest.TestCase):
 
     def test_a_plain_restore_keeps_a_database_together_or_warns(self):
         new = self.enterContext(operator_kit.Cluster(1))
-        new.keeps_defaults = True
         new.form().join_data(3, operator_kit.QUICK)
         self.assertIn("Will set the placement rule of database wide to spread",
                       new.must("restore", "-y", self.directory))

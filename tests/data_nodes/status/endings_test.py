@@ -44,9 +44,10 @@ def first_cells(page, heading):
     return re.findall(r"(?m)^\| (.*?) \|", section)[1:]
 
 
-def is_registered(name):
+def is_registered(path):
     """Whether CI runs the scenario's file on the fake, and the release check on real nodes."""
-    row = re.search(rf"(?m)^almanac_scenario\({name} (.*)\)$", (FOLDER / "CMakeLists.txt").read_text(encoding="utf-8"))
+    rows = path.with_name("CMakeLists.txt").read_text(encoding="utf-8")
+    row = re.search(rf"(?m)^almanac_scenario\({path.stem} (.*)\)$", rows)
     return bool(row and re.search(r"FAKE (quick|slow|ci)\b.*REAL (quick|slow|real|release)\b", row[1])
                 and "ARGS" not in row[1])
 
@@ -54,7 +55,7 @@ def is_registered(name):
 def declarations():
     """The arguments of each covers() in a registered file."""
     for path in FOLDER.glob("*/*_test.py"):
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))) if is_registered(path.stem) else ():
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))) if is_registered(path) else ():
             for call in getattr(node, "decorator_list", ()):
                 if isinstance(call, ast.Call) and ast.unparse(call.func) in ("covers", "ending_kit.covers"):
                     doubts = [ast.literal_eval(keyword.value) for keyword in call.keywords]

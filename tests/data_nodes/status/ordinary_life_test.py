@@ -105,7 +105,6 @@ class OrdinaryLife(unittest.TestCase):
 
     def test_no_warning(self):
         with kit.Cluster(3) as cluster:
-            cluster.keeps_defaults = True
             cluster.form()
             nodes = cluster.join_data(3, SETTINGS)
             cluster.create_database(DATABASE)

@@ -1,0 +1,17 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+almanac_scenario(backup_test TIMEOUT 240 FAKE all REAL real)
+almanac_scenario(backup_advice_test TIMEOUT 900 FAKE ci REAL release)
+almanac_scenario(backup_changes_test TIMEOUT 400 FAKE all REAL release)
+almanac_scenario(backup_churn_test TIMEOUT 1200 FAKE release REAL release)
+almanac_scenario(backup_directories_test TIMEOUT 240 FAKE slow REAL slow real)
+almanac_scenario(backup_doubts_test TIMEOUT 900 FAKE ci REAL release)
+almanac_scenario(backup_load_test TIMEOUT 900 FAKE all REAL release)
+almanac_scenario(backup_losses_test TIMEOUT 240 FAKE quick REAL quick real)
+almanac_scenario(backup_skip_compare_test TIMEOUT 900 FAKE release REAL release)
+almanac_scenario(backup_verdicts_test TIMEOUT 600 FAKE all REAL release)
+almanac_scenario(backup_witness_test TIMEOUT 400 FAKE slow REAL slow real)
+almanac_scenario(bucket_test TIMEOUT 240 FAKE slow REAL slow real)
+almanac_scenario(bucket_faults_test TIMEOUT 1800 FAKE all REAL release)
+almanac_scenario(bucket_minio_test TIMEOUT 900 FAKE all REAL release)
+almanac_scenario(bucket_providers_test TIMEOUT 400 FAKE all REAL real)

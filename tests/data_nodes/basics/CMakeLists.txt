@@ -1,0 +1,17 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+almanac_scenario(access_test TIMEOUT 240 FAKE all REAL real)
+almanac_scenario(any_bytes_test TIMEOUT 120 FAKE quick REAL quick real)
+almanac_scenario(events_test TIMEOUT 120 FAKE quick REAL quick real)
+almanac_scenario(events_api_test TIMEOUT 240 FAKE all REAL real)
+almanac_scenario(failover_test TIMEOUT 240 FAKE slow REAL slow real)
+almanac_scenario(first_server_test TIMEOUT 240 FAKE slow REAL slow real)
+almanac_scenario(join_test TIMEOUT 180 FAKE slow REAL slow real)
+almanac_scenario(meta_client_test TIMEOUT 240 FAKE quick REAL quick real)
+almanac_scenario(mistakes_test TIMEOUT 180 FAKE slow REAL slow real)
+almanac_scenario(restart_test TIMEOUT 240 FAKE quick REAL quick real)
+almanac_scenario(rollout_test TIMEOUT 240 FAKE quick REAL quick real)
+almanac_scenario(secret_change_test TIMEOUT 600 FAKE all REAL real)
+almanac_scenario(secure_test TIMEOUT 120 FAKE quick REAL quick real)
+almanac_scenario(telegraf_test TIMEOUT 400 FAKE all REAL real)
+almanac_scenario(write_query_test TIMEOUT 240 FAKE quick REAL quick real)

@@ -1,0 +1,5 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+almanac_scenario(gap_soak_test TIMEOUT 3600 REAL release)
+# It is also skipped without ALMANAC_REFERENCE_META.
+almanac_scenario(healthy_day_test TIMEOUT 2400 REAL release)

@@ -1,0 +1,25 @@
+# Copyright The Almanac Authors.
+# SPDX-License-Identifier: Apache-2.0
+almanac_scenario(confirm_loss_test TIMEOUT 120 FAKE quick REAL quick real)
+almanac_scenario(disk_rollback_test TIMEOUT 900 FAKE ci REAL release)
+almanac_scenario(disk_seeds_test TIMEOUT 1800 FAKE all REAL release)
+almanac_scenario(disks_test TIMEOUT 1500 FAKE ci REAL release)
+almanac_scenario(emptied_nodes_test TIMEOUT 900 FAKE ci REAL release)
+almanac_scenario(full_disk_test TIMEOUT 900 FAKE all REAL release)
+almanac_scenario(hidden_faults_test TIMEOUT 900 FAKE release REAL real)
+almanac_scenario(hidden_points_test TIMEOUT 600 FAKE all REAL release)
+# The fake counts no failed writes.
+almanac_scenario(unseen_copies_test TIMEOUT 400 REAL release)
+almanac_scenario(index_test TIMEOUT 900 FAKE all REAL release)
+almanac_scenario(loss_verdicts_test TIMEOUT 600 FAKE ci REAL real)
+almanac_scenario(lost_shards_test TIMEOUT 600 FAKE all REAL release)
+almanac_scenario(node_faults_test TIMEOUT 180 FAKE all REAL real)
+almanac_scenario(refill_waits_test TIMEOUT 900 FAKE all REAL release)
+almanac_scenario(struck_jobs_test TIMEOUT 900 FAKE ci REAL release)
+almanac_scenario(two_disks_test TIMEOUT 600 FAKE all REAL release)
+almanac_scenario_row(power_kit_test power_cut_test TIER quick TIMEOUT 120 LABELS cluster ARGS Kit)
+# The fake has no tsi1 files.
+almanac_scenario(power_cut_ext4_test SCRIPT power_cut_test TIMEOUT 1800 REAL release ARGS -k Ext4)
+almanac_scenario(power_cut_xfs_test SCRIPT power_cut_test TIMEOUT 1800 REAL release ARGS -k Xfs)
+almanac_scenario(cut_handoff_test TIMEOUT 900 REAL release)
+almanac_scenario(free_space_test TIMEOUT 900 REAL release)
