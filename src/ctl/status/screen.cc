@@ -214,6 +214,7 @@ class StatusScreen {
     std::uint64_t bytes = 0;
     for (const boost::json::object& node : nodes) bytes += JsonNumber(node, "bytes");
     PrintGroup("Data nodes", nodes, DataNodeRow, nodes.empty() ? "" : "; " + FormatBytes(bytes));
+    PrintGateways(nodes);
     if (const std::string disks = FullestDiskText(status_); !disks.empty()) Line("Disks", disks);
     PrintWorkload();
     if (const boost::json::object* shards = http::FindJsonObject(status_, "shards"))
@@ -353,6 +354,18 @@ class StatusScreen {
     rows.reserve(shown);
     for (std::size_t i = 0; i < shown; ++i) rows.push_back(row_of(nodes[i]));
     PrintRows(rows, nodes.size() - shown);
+  }
+
+  void PrintGateways(const StatusItems& nodes) {
+    std::vector<std::string> bare;
+    for (const boost::json::object& node : nodes) {
+      if (!http::JsonFlag(node, "gateway")) bare.push_back(JsonText(node, "tcp_address"));
+    }
+    if (bare.size() == nodes.size()) return;
+    Line("Gateways",
+         "on all data nodes" +
+             (bare.empty() ? ""
+                           : " except " + AbridgeList(bare, Limit(bare.size(), kFaultyNodesMax))));
   }
 
   void PrintShardCounts(const boost::json::object& shards) {
