@@ -28,7 +28,6 @@ endfunction()
 
 almanac_package_test(debian_test debian_test.py TIER slow TIMEOUT 240 LABELS client)
 almanac_package_test(fetch_content_configure_test fetch_content_test.py TIER slow TIMEOUT 120 LABELS client ARGS Configure)
-almanac_package_test(fetch_content_build_test fetch_content_test.py TIER release TIMEOUT 1200 LABELS client LOCK installer
-                     ARGS Build)
+almanac_package_test(fetch_content_build_test fetch_content_test.py TIER all TIMEOUT 1200 LABELS client ARGS Build)
 almanac_package_test(fake_nodes_migrate_test migrate_test.py TIER slow TIMEOUT 300 LABELS cluster ARGS --nodes fake)
 almanac_package_test(real_nodes_migrate_test migrate_test.py TIER slow TIMEOUT 600 LABELS real-nodes ARGS --nodes real)

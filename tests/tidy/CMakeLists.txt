@@ -15,6 +15,8 @@ almanac_tidy_test(bench_compare TIER quick TIMEOUT 120)
 almanac_tidy_test(exit_status TIER quick TIMEOUT 60)
 almanac_tidy_test(full_run TIER slow TIMEOUT 120)
 almanac_tidy_test(runner TIER slow TIMEOUT 120)
+almanac_tidy_test(release_time TIER quick TIMEOUT 60)
+almanac_test_row(tidy_release_limit TIER slow TIMEOUT 240 LABELS tidy COMMAND ${ALMANAC_PYTHON} ${scripts}/test_plan time)
 
 # Exit 77: skipped aloud where the tool is missing, which CI does not accept.
 almanac_test_row(tidy_format TIER slow TIMEOUT 120 MAY_SKIP LABELS tidy

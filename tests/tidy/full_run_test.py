@@ -23,14 +23,15 @@ REAL, FAKE, SEEDS, IMAGE = "real_nodes_moves_test", "fake_nodes_moves_test", "ra
 COMMANDS = {REAL: "moves_test --nodes real", FAKE: "moves_test --nodes fake", SEEDS: f"@/{BUILD}/tests/seeds",
             IMAGE: f"@/tests/image_test.py @/{BUILD}/bundle/lib.a", "cluster_test": f"@/tests/kill.py @/{BUILD}/bin"}
 LABELS = {REAL: "folder:jobs tier:real", FAKE: "folder:jobs tier:all", SEEDS: "folder:seeds tier:release",
-          IMAGE: "folder:image tier:release", "cluster_test": "folder:short tier:quick static"}
+          IMAGE: "folder:image tier:release", "cluster_test": "folder:short tier:release static"}
 #: "@" stands for the root. The test NAME runs build/NAME.sh.
 FILES = {
     ".gitignore": "build\n",
     "dev": """#!/bin/sh
 [ "$1" = test ] || exit 77
+echo "$*" >>build/calls
 sh build/compile.sh || exit
-for name in $(tee -a build/ran <${4#part:}); do
+for name in $(tee -a build/ran <${2#part:}); do
   touch build/$name.sh
   printf 'add_test(%s sh %s.sh)\\nset_tests_properties(%s PROPERTIES SKIP_RETURN_CODE 77)\\n' $name $name $name
 done >build/CTestTestfile.cmake
@@ -123,12 +124,11 @@ class Runs(Repository):
         self.output = done.stdout + done.stderr
         return done.returncode, set((self.root / "build/ran").read_text().split())
 
-    def test_a_skip_a_failure_or_a_report_replaces_a_pass(self):
+    def test_a_skip_or_a_failure_replaces_a_pass(self):
         self.assertEqual(self.run_all(), (0, set(COMMANDS) - {FAKE}))
         self.assertRegex(self.output, r"static +NOT RUN.*\n4 of 5 parts have passed")
         self.assertEqual(self.run_all("--release", "--status"), (1, set()))
         for name, script, row in ((SEEDS, "exit 77", "SKIPPED"), (SEEDS, "kill -9 $$", "FAILED"),
-                                  (SEEDS, "touch ${TSAN_OPTIONS##*log_path=}.1", "FAILED .* reports"),
                                   ("compile", "exit 1", "FAILED")):
             self.write(f"build/{name}.sh", script)
             self.assertEqual(self.run_all("--again", "seeds")[0], 1)
@@ -138,6 +138,15 @@ class Runs(Repository):
         self.assertEqual(self.run_all("lint-2", "static"), (1, set()))
         self.assertRegex(self.output, "(?s)static +FAILED.*lint-2 +SKIPPED")
         self.assertEqual(self.run_all("typo"), (2, set()))
+
+    def test_the_builds_share_one_run_and_a_report_fails_only_tests_under_tsan(self):
+        self.write(f"{full_tests.CONFIGURED}/tsan/tests.json", (self.root / BUILD / "tests.json").read_text())
+        self.assertEqual(self.run_all("--release", "seeds", "tsan")[0], 0)
+        self.write(f"build/{SEEDS}.sh", "touch ${TSAN_OPTIONS##*log_path=}.1")
+        self.write("build/calls", "")
+        self.assertEqual(self.run_all("--release", "--again", "seeds", "tsan")[0], 1)
+        self.assertRegex(self.output, "(?s)seeds +passed.*tsan +FAILED .* reports")
+        self.assertRegex((self.root / "build/calls").read_text(), r"^test part:\S+ --preset release --preset tsan\n$")
 
     def test_a_part_is_a_folder_or_a_preset_and_a_release_omits_the_last_tier(self):
         self.write(f"{full_tests.CONFIGURED}/asan/tests.json", (self.root / BUILD / "tests.json").read_text())

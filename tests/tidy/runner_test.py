@@ -5,7 +5,6 @@ import itertools
 import json
 import os
 import re
-import runpy
 import shutil
 import signal
 import subprocess
@@ -16,11 +15,12 @@ from pathlib import Path
 from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "scripts" / "lib"))
+sys.path[:0] = [str(ROOT / folder) for folder in ("scripts/lib", "scripts/lib/full_tier")]
 
+import full_run  # noqa: E402
 import process_cluster as pc  # noqa: E402
+import scheduler  # noqa: E402
 
-PLAN = runpy.run_path(str(ROOT / "scripts/test_plan"))
 #: The test NAME runs NAME.sh. Each build and each test appends its name to the file `events`.
 PROJECT = """
 cmake_minimum_required(VERSION 3.25)
@@ -54,6 +54,7 @@ class Runs(unittest.TestCase):
             self.write(path, text)
         for path in ("dev", "scripts/test_plan", "scripts/time_test"):
             shutil.copy(ROOT / path, self.root / path)
+        shutil.copytree(ROOT / "scripts/lib/full_tier", self.root / "scripts/lib/full_tier")
         shutil.copy(ROOT / "cmake/test_rows.cmake", self.root)
 
     def write(self, path, text):
@@ -115,6 +116,7 @@ class Runs(unittest.TestCase):
                             ("almanac_test_row(a TIER quick long TIMEOUT 9 COMMAND true)", "a: TIER must be"),
                             ("almanac_test_row(a TIER quick PRESETS msan TIMEOUT 9 COMMAND true)", "a: PRESETS must"),
                             ("almanac_test_row(a TIER quick COMMAND true)", "a needs a TIMEOUT"),
+                            ("almanac_test_row(a TIER release LABELS turn:4 TIMEOUT 9 COMMAND true)", "a: the turn"),
                             ("almanac_sample(typo TIER quick)", "A sample of typo must follow")):
             self.register(line)
             self.assertIn(error, self.finish(self.start(), 1))
@@ -127,10 +129,25 @@ class Runs(unittest.TestCase):
         for word, name in (("--slow", "seeds.slow"), ("seeds.release", "seeds.release"), ("seeds", "seeds")):
             self.assertEqual(self.passed(word), {name})
         self.assertEqual(self.read("arguments").split(), ["few-kept-added", "10200-kept-", "-kept-"])
-        self.assertEqual(list(PLAN["read_durations"](self.root / "build/durations.txt")),
+        self.assertEqual(list(scheduler.read_durations(self.root / "build/durations.txt")),
                          ["seeds.slow", "seeds.release", "seeds"])
         listed = subprocess.check_output(["scripts/test_plan", "list", "release", "build/listed"], cwd=self.root)
         self.assertEqual([test["name"] for test in json.loads(listed)][2:], ["seeds", "seeds.release"])
+
+    def test_each_of_three_versions_has_another_turn_and_another_part_under_a_sanitizer(self):
+        rows = [*(f"almanac_test_row(turn_{n} TIER release LABELS turn:{n} TIMEOUT 9 COMMAND true)" for n in (1, 2, 3)),
+                "almanac_test_row(central TIER ci LABELS turn:1 TIMEOUT 9 COMMAND true)",
+                "set(ALMANAC_TESTS ON)", "set(ALMANAC_SANITIZE address)", "almanac_sanitizer_sample(unit_test 3)"]
+        seen = []
+        for version in ("1.2.0", "1.3.0", "1.4.0"):
+            self.write("CMakeLists.txt", PROJECT.replace("1.2.0", version) + "\n".join(rows))
+            listed = json.loads(subprocess.check_output(["scripts/test_plan", "list", "release", "build/listed"],
+                                                        cwd=self.root))
+            kept = full_run.for_release({"release": listed})
+            seen.append([*kept, kept["unit_test.release"]["properties"]["ENVIRONMENT"][-1]])
+            self.assertEqual(len(listed), 7)
+        self.assertEqual(seen, [["mission_M09", f"turn_{n + 1}", "central", "unit_test.release",
+                                 f"GTEST_SHARD_INDEX={n}"] for n in range(3)])
 
     def test_a_failed_build_or_an_empty_selection_fails(self):
         self.assertIn("no test matches", self.finish(self.start("typo"), 1))
@@ -150,20 +167,21 @@ class Runs(unittest.TestCase):
         self.write("unit.sh", "sh -c 'ulimit -t 1; while :; do :; done'; sleep 0.5")
         self.finish(self.start("unit"))
         subprocess.run([self.root / "scripts/test_plan", "durations"], check=True)
-        stored = PLAN["read_durations"](self.root / "tests/durations.txt")
+        stored = scheduler.read_durations(self.root / "tests/durations.txt")
         self.assertEqual(stored["other_test"], [12])
         seconds, cpu_seconds = stored["unit_test"]
         self.assertTrue(0.5 < cpu_seconds < seconds, stored)
         subprocess.run(["scripts/test_plan", "merge", "plan", "unit", "release"], cwd=self.root, check=True)
-        slots = PLAN["slots_for"](cpu_seconds / seconds)
-        self.assertIn(f"PROCESSORS [[{slots}]]", self.read("plan/CTestTestfile.cmake"))
+        test = {"name": "unit_test", "properties": {"LABELS": ["tier:quick"]}}
+        scheduler.schedule([test], stored, False, scheduler.cores())
+        self.assertIn(f"PROCESSORS [[{test['properties']['PROCESSORS']}]]", self.read("plan/CTestTestfile.cmake"))
 
     def test_a_test_that_declares_one_core_gets_it(self):
         self.write("CMakeLists.txt", PROJECT.replace("unit_test TIER", "unit_test PROCESSORS 1 TIER"))
         self.finish(self.start("mission", "unit"))
         plan = self.read("build/test/CTestTestfile.cmake")
-        self.assertIn("[[unit_test]] PROPERTIES PROCESSORS [[16]]", plan)
-        self.assertIn("[[mission_M09]] PROPERTIES PROCESSORS [[8]]", plan)
+        self.assertIn("[[unit_test]] PROPERTIES PROCESSORS [[80]]", plan)
+        self.assertIn("[[mission_M09]] PROPERTIES PROCESSORS [[40]]", plan)
 
     def test_a_second_run_waits_unless_a_test_has_started_it(self):
         self.write("core.sh", "while [ -f hold ]; do sleep 0.1; done; ./dev test --all; echo end >>events")
@@ -196,12 +214,11 @@ class Runs(unittest.TestCase):
 
 class Rules(unittest.TestCase):
     def test_how_many_tests_share_two_cores(self):
-        self.enterContext(mock.patch("os.sched_getaffinity", return_value={0, 1}))
         for times, declared, together in (((), 0, 5), ((10,), 0, 5), ((10, 0), 0, 6), ((10, 5), 0, 4), ((10, 10), 0, 2),
                                           ((10, 80), 0, 1), ((), 1, 2), ((10, 0), 1, 2), ((10, 0), 2, 1)):
-            test = {"name": "a_test", "properties": {"PROCESSORS": declared}}
-            PLAN["schedule"](test, False, *times)
-            fitting, left = divmod(PLAN["jobs"](), test["properties"]["PROCESSORS"])
+            test = {"name": "a_test", "properties": {"PROCESSORS": declared, "LABELS": ["tier:quick"]}}
+            scheduler.schedule([test], {"a_test": times}, False, 2)
+            fitting, left = divmod(scheduler.jobs(2), test["properties"]["PROCESSORS"])
             self.assertEqual(fitting, together, (times, declared))
             self.assertGreater(left, 0, "no slot is left for a simulation")
 

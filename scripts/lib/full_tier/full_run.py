@@ -5,11 +5,30 @@ import contextlib
 import dataclasses
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import Any
 
 PASSED, SKIPPED, FAILED, NOT_RUN = "passed", "SKIPPED", "FAILED", "NOT RUN"
 PRESETS = ("release", "asan", "tsan")
+
+
+def full_name(preset: str, name: str) -> str:
+    return name if preset == "release" else f"{preset}.{name}"
+
+
+def for_release(registered: Mapping[str, Sequence[dict[str, Any]]]) -> dict[str, dict[str, Any]]:
+    """Takes the tests of each preset, and returns those of the release check by their full names."""
+    kept = {full_name(preset, test["name"]): test for preset, tests in registered.items() for test in tests
+            if "tier:all" not in test["properties"]["LABELS"]}
+
+    def only_repeats_ci(name: str) -> bool:
+        """CI runs the test, and the release check runs it on real nodes, with the static programs or under ASan."""
+        labels = kept[name]["properties"]["LABELS"]
+        others = {re.sub("^fake_nodes_", "real_nodes_", name), f"asan.{name}", f"asan.{name}.release"} - {name}
+        return (name == kept[name]["name"] and not {"tier:quick", "tier:slow", "tier:ci"}.isdisjoint(labels)
+                and ("static" in labels or not others.isdisjoint(kept)))
+    return {name: test for name, test in kept.items() if not only_repeats_ci(name)}
 
 
 def read_ctest_line(line: str) -> tuple[str, str, float]:

@@ -11,3 +11,4 @@ almanac_test(health_test PROGRAM shard_tests
 almanac_test(verification_test PROGRAM shard_tests TIER slow
   SOURCES verification_conflicts_test.cc verification_schedule_test.cc verification_test.cc
   DEPS almanac_sim_shards almanac_server_health LABELS sim)
+almanac_sanitizer_sample(verification_test 3)

@@ -9,5 +9,7 @@ almanac_test(file_copies_test PROGRAM shard_tests TIER slow
   SOURCES file_copies_test.cc fill_test.cc index_check_test.cc merge_join_test.cc read_costs_test.cc
           rounds_test.cc small_uploads_test.cc value_writer_test.cc witness_test.cc
   DEPS almanac_supervisor_copies almanac_kit_shard_generator almanac_test_node_codec almanac_testing)
+almanac_sanitizer_sample(file_copies_test 3)
 almanac_test(copies_lapse_test PROGRAM shard_tests SOURCES lapse_test.cc
   DEPS almanac_supervisor_copies almanac_test_node_codec almanac_testing)
+almanac_sanitizer_sample(copies_lapse_test 3)

@@ -7,6 +7,7 @@ almanac_library(supervisor_jobs SOURCES driver/best_donor.cc driver/job_advance.
   DEPS almanac_supervisor_census almanac_server_config almanac_supervisor_placement almanac_store)
 almanac_test(shard_jobs_test PROGRAM shard_tests
   SOURCES driver/busy_moves_test.cc driver/database_moves_test.cc driver/heal_order_test.cc driver/index_jobs_test.cc driver/job_driver_test.cc driver/job_simulation_test.cc driver/long_transfers_test.cc driver/sick_nodes_test.cc driver/sweep_test.cc DEPS almanac_sim_shards LABELS sim)
+almanac_sanitizer_sample(shard_jobs_test 3)
 almanac_test(job_patience_test PROGRAM shard_tests
   SOURCES driver/job_patience_test.cc driver/probe_test.cc DEPS almanac_sim_shards LABELS sim)
 almanac_test(job_advance_test PROGRAM shard_tests

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 almanac_test(absences_test OPTIMIZED TIER slow SOURCES absences_test.cc LABELS sim
   DEPS almanac_sim_shards)
+almanac_sanitizer_sample(absences_test 3)
 if(ALMANAC_TESTS AND NOT ALMANAC_SANITIZE)
   almanac_test_row(absence_seeds_test TIER all LABELS sim TIMEOUT 3600 ENVIRONMENT ALMANAC_SEEDS=10000
                    COMMAND absences_test --gtest_filter=*AtRandom)
