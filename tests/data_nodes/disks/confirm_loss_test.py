@@ -15,9 +15,9 @@ from tool_kit import Terminal  # isort: skip
 class ConfirmLoss(unittest.TestCase):
     def test_forced_removals_of_an_only_copy(self):
         with operator_kit.Cluster(size=1) as cluster:
-            nodes = cluster.begin(2, copies=1)
+            cluster.begin(2, copies=1)
             cluster.fill(days=4)
-            node = nodes[1]
+            (node,) = cluster.shards(operator_kit.DATABASE)[1]
             first, second, third, *_ = owned = sorted(cluster.owned_by(node))
             tool = [os.path.join(harness.BIN, "influxd-ctl"), "-bind", cluster.nodes[0].http]
             remove_data = [*tool, "remove-data", "-force", node.tcp]

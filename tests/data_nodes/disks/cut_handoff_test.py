@@ -122,12 +122,12 @@ class CutHandoff(unittest.TestCase):
 
     def test_without_a_gateway_the_remedy_of_the_manual_ends_the_crashes(self):
         self.begin(1)
-        self.target.gateway.remove()
+        self.target.has_gateway = False
         self.cut([20])
-        data_node.DataNode.start(self.target, wait=False)
+        self.target.start(wait=False)
         pc.wait_for("the receiver crashes", lambda: not self.target.alive(), 60)
         self.set_queues_aside()
-        data_node.DataNode.start(self.target)
+        self.target.start()
         wait_status(self.cluster, "both are up", lambda found: "data-node-down" not in codes(found))
         self.assert_healed(1)
 

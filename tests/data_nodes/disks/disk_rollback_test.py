@@ -11,7 +11,7 @@ import scenario
 from job_kit import DATABASE, lines, numbers_on
 from scenario import pc
 from status_kit import codes, status, wait_status
-from volume_kit import REFILLING, VolumeCase, mount, save_volume, write_to_all
+from volume_kit import NO_REFILL, REFILLING, VolumeCase, mount, save_volume, write_to_all
 
 
 class Case(VolumeCase):
@@ -117,7 +117,8 @@ class ReplacedMetadata(Case):
     def test_an_empty_disk_and_a_loss_are_not_forgotten(self):
         for copies in (1, 2):
             with self.subTest(copies=copies):
-                emptied = self.begin_marked({}, copies=copies)[-1]
+                # A refill would end the state that the restore must keep.
+                emptied = self.begin_marked(NO_REFILL if copies == 2 else {}, copies=copies)[-1]
                 saved = os.path.join(self.cluster.root, "saved")
                 self.cluster.must("backup", "-strategy", "only-meta", saved)
                 emptied.kill()

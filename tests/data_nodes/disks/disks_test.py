@@ -17,7 +17,7 @@ from ending_kit import Operator
 from job_kit import DATABASE, lines, numbers_on
 from scenario import DAY, data_node, pc
 from status_kit import codes, status, wait_status
-from volume_kit import REFILLING, VolumeCase, mount, save_volume, write_to_all
+from volume_kit import NO_REFILL, REFILLING, VolumeCase, mount, save_volume, write_to_all
 
 
 @contextlib.contextmanager
@@ -95,7 +95,7 @@ class OtherDisks(Case):
                 Operator(self.cluster).finish({DATABASE: lines(range(1000, 1100))})
 
     def test_a_shard_whose_points_were_all_dropped_is_not_filled_from_an_old_volume(self):
-        kept, swapped = self.begin_marked(keys={})
+        kept, swapped = self.begin_marked(NO_REFILL)  # It also checks the state before the refill.
         swapped.kill()
         volume = save_volume(swapped)
         swapped.start()
@@ -167,7 +167,7 @@ class OtherDisks(Case):
         self.assert_only_on([kept, emptied])
 
     def test_without_auto_refill_the_node_is_out_until_heal_has_refilled_it(self):
-        kept, emptied = self.begin_marked({})
+        kept, emptied = self.begin_marked(NO_REFILL)
         self.swap(emptied)
         emptied.write(DATABASE, lines([1000]), consistency="all")
         self.wait_readiness(emptied, "incomplete")
@@ -201,7 +201,7 @@ class OtherDisks(Case):
         self.assert_only_on([down, emptied], range(1001))
 
     def test_a_copy_that_remove_shard_has_filled_is_not_lost(self):
-        full, emptied = self.begin_marked({})
+        full, emptied = self.begin_marked(NO_REFILL)
         self.swap(emptied)
         self.wait_readiness(emptied, "incomplete")
         self.cluster.must("remove-shard", full.tcp, "1")
@@ -212,8 +212,9 @@ class OtherDisks(Case):
     def test_update_data_onto_an_empty_machine_names_what_is_left_behind_and_refills_the_rest(self):
         kept, old = self.begin(2, REFILLING)
         self.cluster.create_database("single", 1)
-        kept.write("single", lines(range(100)))
-        (single,) = [shard for shard, owners in self.cluster.shards("single").items() if owners == [old]]
+        self.cluster.must("placement", "together", "-db", "single", "-on", old.tcp)
+        old.write("single", lines(range(100)))
+        (single,) = self.cluster.shards("single")
         self.cluster.let_the_leader_see()
         old.stop()
         new = self.cluster.new_data(self.settings).start()
@@ -276,6 +277,7 @@ class SameDisks(Case):
         stranger = self.add()
         self.cluster.let_the_leader_see()
         absent.stop()
+        absent.gateway.stop()
         with forwarded(absent.tcp, stranger.tcp):
             wait_status(self.cluster, "the wrong node", lambda found: "data-node-unlisted" in codes(found))
             time.sleep(10)
@@ -297,7 +299,9 @@ class SameDisks(Case):
     def test_a_move_to_a_node_that_owns_an_unwritten_shard_leaves_all_ready(self):
         first, second = self.begin_marked()
         third = self.add()
+        self.cluster.must("placement", "together", "-db", DATABASE, "-on", f"{second.tcp},{third.tcp}")
         self.cluster.write_command("CreateShardGroup", Database=DATABASE, Policy="rp", Timestamp=time.time_ns())
+        self.assertEqual(self.cluster.owned_by(third), {2})
         self.assert_ends(self.start_move(first, third))
         self.cluster.let_the_leader_see()
         self.assertEqual(status(self.cluster)["verdict"], "ok")

@@ -39,8 +39,6 @@ class FreeSpace(unittest.TestCase):
         return sum(disk.get("free", 0) for disk in status(self.cluster)["disks"] if disk["address"] == node.tcp)
 
     def leave_free(self, node, size):
-        with contextlib.suppress(FileNotFoundError):
-            os.remove(os.path.join(node.data_dir, "full"))
         disk_kit.leave_free(node, size)
         pc.wait_for("the gateway reports it", lambda: abs(self.free_of(node) - size) < MIB // 2, 20, 0.2)
 

@@ -7,7 +7,7 @@ import disk_kit
 import job_kit
 import scenario
 from ending_kit import Operator
-from job_kit import DATABASE, GIVING_UP_SECONDS, SWEEPING, bulk, lines, numbers_on
+from job_kit import DATABASE, GIVING_UP_SECONDS, SLOW, SWEEPING, bulk, is_receiving, lines, numbers_on
 from scenario import pc
 from status_kit import codes, wait_status
 
@@ -67,19 +67,23 @@ class FullDisks(job_kit.JobCase):
                 Operator(self.cluster).finish({DATABASE: lines(range(1000))})
 
     def test_an_upload_to_a_full_disk_fails_and_leaves_nothing(self):
-        (source,) = self.begin()
-        source.write(DATABASE, bulk())
+        """The disk fills during the upload, because no plan uses a disk that its gateway reports as full."""
+        source, other = self.begin(2, SLOW)
+        source.write(DATABASE, bulk(), consistency="all")
         destination = self.add(has_small_disk=True)
+        job = self.start_move(source, destination)
+        pc.wait_for("the upload runs", lambda: is_receiving(destination), 30)
         disk_kit.fill(destination)
-        (task,) = self.tasks(self.start_move(source, destination), GIVING_UP_SECONDS)
+        (task,) = self.tasks(job, GIVING_UP_SECONDS)
         self.assertEqual(task["result"], "refused")
         self.assertIn(f"clear-full {destination.tcp}", task["detail"])
-        self.assertEqual((self.owners(), destination.shards()), ({source}, {}))
+        self.assertEqual((self.owners(), destination.shards()), ({source, other}, {}))
         self.assertEqual(numbers_on(source), list(range(1000)))
         disk_kit.free(destination)
         self.assertIn("clear-full", self.cluster.ctl("move-shard", source.tcp, destination.tcp, "1").stderr)
+        self.cluster.must("placement", "together", "-db", DATABASE, "-on", f"{other.tcp},{destination.tcp}")
         source.write(DATABASE, lines(range(8), day=1))
-        self.assertEqual(self.cluster.shards(DATABASE), {1: [source], 2: [source]})  # The new group avoids it.
+        self.assertEqual(self.owners(2), {source, other})  # The new group avoids the full home.
         self.cluster.must("node-labels", "set", "-nodeid", destination.tcp, "-labels", '{"capacity":"40MiB"}')
         self.assert_ends(self.start_move(source, destination))
         source.write(DATABASE, lines(range(8), day=2))
@@ -115,19 +119,20 @@ class FullDisks(job_kit.JobCase):
         def declare(capacity):
             labels = json.dumps({"capacity": capacity})
             return self.cluster.ctl("node-labels", "set", "-nodeid", destination.tcp, "-labels", labels)
-        (source,) = self.begin()
-        source.write(DATABASE, bulk())
-        source.flush_shard(1)
+        source, other = self.begin(2)
+        source.write(DATABASE, bulk(), consistency="all")
+        for node in (source, other):
+            node.flush_shard(1)
         destination = self.add()
         self.assertIn("capacity", declare("plenty").stderr)
         self.assertEqual(declare("3MiB").stderr, "")
         refused = self.cluster.ctl("move-shard", source.tcp, destination.tcp, "1", "-wait", "60s")
         self.assertEqual(refused.returncode, 1)
         self.assertIn("capacity", refused.stdout + refused.stderr)
-        self.assert_only_on([source])
+        self.assert_only_on([source, other])
         declare("5MiB")
         self.assert_ends(self.start_move(source, destination))
-        self.assert_only_on([destination])
+        self.assert_only_on([other, destination])
 
 
 if __name__ == "__main__":

@@ -1,20 +1,23 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Shard jobs keep the points that a node's files hold and its index does not show, and hide none themselves."""
+"""Shard jobs keep the points that a node's files hold and its index does not show, and hide none themselves.
+
+Most shards have one replica, because a job would take the hidden points from another one.
+"""
 import os
 import pathlib
 import time
 
 import disk_kit
-import job_kit
 import scenario
+import volume_kit
 from job_kit import DATABASE, INDEXES, lines, numbers_on
 from scenario import DAY, START, pc
 
 SERIES = [f"m,s={number} v={number}i " for number in range(4000)]
 
 
-class HiddenPoints(job_kit.JobCase):
+class HiddenPoints(volume_kit.VolumeCase):
     def test_a_move_rebuilds_an_emptied_index(self):
         (source,) = self.begin(index="tsi1")
         destination = self.add()
@@ -84,15 +87,16 @@ class HiddenPoints(job_kit.JobCase):
                 self.assertEqual(source.shard_files(DATABASE, 1), [])
                 self.assertEqual(source.count(DATABASE), len(numbers_on(destination)) + 4000)
 
-    def test_odd_names_block_no_heal(self):
+    def test_odd_names_block_no_refill(self):
         for index in INDEXES:
             with self.subTest(index):
                 full, emptied = self.begin(2, index=index)
                 odd = ['"m"', "java.lang:type=Memory", "m,_field=x,_measurement=y", r"a\\,b=c", r"a\=b"]
                 full.write(DATABASE, [f"{name} v=-1i {START}" for name in odd], consistency="all")
                 full.write(DATABASE, lines(range(100), day=1), consistency="all")
+                self.cluster.let_the_leader_see()
                 disk_kit.restart(emptied, emptied.wipe)
-                self.assert_ends(self.start("heal"))
+                self.assert_ends(self.wait_for_job())
                 for shard, count in ((1, 1005), (2, 100)):
                     self.assertEqual(len(emptied.read_shard(DATABASE, shard)), count)
                     self.assertEqual(emptied.read_shard(DATABASE, shard), full.read_shard(DATABASE, shard))

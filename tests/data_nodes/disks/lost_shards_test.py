@@ -14,6 +14,7 @@ import scenario
 from job_kit import DATABASE, lines
 from scenario import data_node, harness, pc
 from status_kit import codes, status, wait_status
+from volume_kit import NO_REFILL
 
 
 class LostShards(job_kit.JobCase):
@@ -394,7 +395,7 @@ class LostShards(job_kit.JobCase):
         self.wait_ok()
 
     def test_a_dry_run_of_a_copy_from_an_emptied_owner_agrees_with_the_command(self):
-        emptied, full = self.begin(2)
+        emptied, full = self.begin(2, NO_REFILL)
         empty = self.add()
         disk_kit.restart(emptied, emptied.wipe)
         for destination, expected in ((full, 0), (empty, 1)):

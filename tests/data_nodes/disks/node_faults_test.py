@@ -76,7 +76,8 @@ class NodeFaults(unittest.TestCase):
         node = self.begin()
         tar = node.backup_shard(1)
         node.write("db", lines([0], START + DAY))
-        with concurrent.futures.ThreadPoolExecutor(30) as pool, node.upload(1) as connection:
+        # The upload bypasses the gateway, which would end it for its silence.
+        with concurrent.futures.ThreadPoolExecutor(30) as pool, node.upload(1, node.gateway.to_node) as connection:
             connection.sendall(tar[:512])
             pc.wait_for("the listing waits", lambda: is_stalled(lambda: node.shards(timeout=0.3)))
             # A real node locks up only after its next idle check, which runs every 10 s.
@@ -125,18 +126,19 @@ class NodeFaults(unittest.TestCase):
 
     def test_a_kill_can_leave_an_acknowledged_write_on_one_owner(self):
         with scenario.Cluster(size=1, settings={"data-use-tls": True, "data-insecure-tls": True}) as cluster:
+            cluster.nodes[0].environment["INFLUXDB_SHARDS_AUTO_REPAIR"] = "false"  # A fill would copy the write.
             settings = data_node.Settings(tcp_tls=self_signed(cluster.root),
                                           extra={"coordinator": {"dial-timeout": "5s"}})
             first, second = cluster.form().join_data(2, settings)
             cluster.create_database("db", copies=2, shard_duration="5200w")
             second.write("db", f"m v=1 {time.time_ns()}", consistency="all")
             (shard,) = cluster.shards("db")
-            second.pause()  # The first node's writes now wait for the TLS handshake.
+            second.gateway.pause()  # The first node's writes now wait for the TLS handshake.
             with shard_load.Load([first], "db", late=0, pause=0.2) as load:
                 load.wait_for(2 * shard_load.BATCH)
             self.assertEqual(load.interrupted(), set())
             first.kill()
-            second.resume()
+            second.gateway.resume()
             first.start()
             self.assertEqual(first.handoff_queues(), set())
 

@@ -81,8 +81,11 @@ class Cuts:
     file_system: type[mounts.Image]
     has_script: bool
 
-    def begin(self, copies, members=3, settings=None):
-        self.cluster = self.enterContext(power_kit.Cluster(self.file_system)).form()
+    def begin(self, copies, members=3, settings=None, refills=True):
+        self.cluster = self.enterContext(power_kit.Cluster(self.file_system))
+        for server in () if refills else self.cluster.nodes:
+            server.environment["INFLUXDB_SHARDS_AUTO_REFILL"] = "false"
+        self.cluster.form()
         self.hosts, self.first = self.cluster.hosts, self.cluster.data[0]
         for node in self.cluster.data:
             node.settings = dataclasses.replace(node.settings, extra=settings or {})
@@ -91,7 +94,6 @@ class Cuts:
             node.wait_up(PATIENCE)
         for node in self.cluster.data[:members]:
             self.cluster.must("add-data", node.tcp)
-        self.cluster.must("placement", "together")
         self.cluster.create_database(DATABASE, copies)
         self.settle()
 
@@ -278,9 +280,9 @@ class XfsWithScript(Cuts, unittest.TestCase):
 class Ext4WithoutScript(Cuts, unittest.TestCase):
     file_system, has_script = mounts.Ext4, False
 
-    def hide_everything(self, is_brief=False):
+    def hide_everything(self, is_brief=False, refills=True):
         """Returns the two owners. The second has one more point, but its marker and its shard fail to open."""
-        self.begin(copies=2, members=2)
+        self.begin(copies=2, members=2, refills=refills)
         healthy, host = sorted(self.hosts[:2], key=lambda each: each.server is not self.cluster.leader())
         earlier = host.node.markers()
         host.node.stop()
@@ -299,18 +301,26 @@ class Ext4WithoutScript(Cuts, unittest.TestCase):
         host.node.start(wait=False).wait_up(PATIENCE)
         self.cluster.let_the_leader_see()
 
+    def ended_jobs(self):
+        def ended():
+            jobs = self.cluster.leader().get_json("/jobs")["jobs"]
+            return all(job["finished"] for job in jobs) and jobs
+        return pc.wait_for("the automatic refill ends", ended, PATIENCE, 0.5)
+
     def assert_heal_is_refused(self, why):
+        self.ended_jobs()
         done = self.cluster.ctl("heal", "-y", "-wait", "2m", timeout=PATIENCE)
         self.assertIn(why, " ".join((done.stdout + done.stderr).split()))
 
     @until_the_cut_strikes
     def test_hidden_shards_take_the_clients_even_after_a_brief_cut(self):
-        _, host = self.hide_everything(is_brief=True)
+        _, host = self.hide_everything(is_brief=True, refills=False)  # A refill would soon disown the node.
         self.assertEqual(pc.request(self.cluster.leader().http, "GET", f"/data-ready?node={host.node.tcp}")[0], 409)
 
     @until_the_cut_strikes
     def test_a_hidden_copy_survives_a_refill_before_its_repair(self):
         healthy, host = self.hide_everything()
+        self.assertEqual({job["state"] for job in self.ended_jobs()}, {"failed"})
         self.assert_heal_is_refused("failed to open")
         self.repair_late(host)
         self.assert_heal_is_refused("strays merge")

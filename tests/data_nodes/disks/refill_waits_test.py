@@ -13,6 +13,7 @@ import disk_kit
 import operator_kit as kit
 import scenario
 import tls_kit
+import volume_kit
 from job_kit import DATABASE, lines, numbers_on
 from scenario import DAY, START, data_node, pc
 from status_kit import wait_status
@@ -27,9 +28,8 @@ WARNING = "get their replicas out of order"
 class DelayedDeletion(tls_kit.TlsCase):
     def replace_disk_before_a_new_group(self, nodes, index):
         """Returns the owners. The emptied one has taken a write to the current shard."""
-        self.form(dataclasses.replace(kit.QUICK, index=index), {"auto-refill": "true", "move-grace": f"{GRACE}s"})
+        self.form(dataclasses.replace(kit.QUICK, index=index), {"move-grace": f"{GRACE}s"})
         kept, emptied = self.add(), self.add()
-        self.cluster.must("placement", "together")
         self.cluster.create_database(DATABASE)
         self.today = (time.time_ns() - START) // DAY
         for day in (*range(OLD_SHARDS), self.today):
@@ -82,7 +82,7 @@ class DelayedDeletion(tls_kit.TlsCase):
         self.cluster.wait_for_count(DATABASE, 50 * (OLD_SHARDS + 1) + 2)
 
 
-class QueueAfterACrash(tls_kit.TlsCase):
+class QueueAfterACrash(tls_kit.TlsCase, volume_kit.VolumeCase):
     def queue_a_point(self, auth=False):
         """Returns the sender, and the target, which is down."""
         # With TLS on the TCP port, no password is sent to a plain HTTP port.
@@ -113,25 +113,24 @@ class QueueAfterACrash(tls_kit.TlsCase):
     def doubts(self, *flags):
         return backup_kit.back_up(self.cluster, "-wait", "5s", *flags, status=None).answer["doubts"]
 
-    def empty_and_heal(self, sender, target):
+    def empty_and_refill(self, sender, target):
         disk_kit.restart(target, target.wipe)
-        self.cluster.let_the_leader_see()
-        self.cluster.must("heal", *kit.TO_THE_END)
+        self.assert_ends(self.wait_for_job(), seconds=80)
         self.assert_only_on([sender, target])
         self.assertTrue(sender.handoff_queues(), "the node never removes the queue")
 
-    def test_a_delivered_queue_holds_up_no_heal_backup_or_deletion(self):
+    def test_a_delivered_queue_holds_up_no_refill_backup_or_deletion(self):
         sender, target = self.crash_after_the_delivery()
-        self.empty_and_heal(sender, target)
+        self.empty_and_refill(sender, target)
         self.assertFalse(self.doubts())
         wait_status(self.cluster, "all is well", lambda found: not found["reasons"])
         third = self.add()
         self.assert_ends(self.start_move(target, third))
         self.assert_only_on([sender, third])
 
-    def test_without_a_password_heal_works_but_nothing_is_proven(self):
+    def test_without_a_password_a_refill_works_but_nothing_is_proven(self):
         sender, target = self.crash_after_the_delivery(auth=True)
-        self.empty_and_heal(sender, target)
+        self.empty_and_refill(sender, target)
         self.assertIn("add -data-user and -data-pwd-file", str(self.doubts()))
         password = Path(self.cluster.root, "password")
         password.write_text("secret")

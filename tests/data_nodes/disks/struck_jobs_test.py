@@ -10,10 +10,10 @@ import scenario
 from job_kit import DATABASE, lines, numbers_on
 from scenario import START, pc
 from status_kit import codes, status, wait_status
-from volume_kit import VolumeCase, save_volume, write_to_all
+from volume_kit import NO_REFILL, VolumeCase, save_volume, write_to_all
 
 #: The grace is long enough to strike within a step.
-KEYS = {"auto-refill": "true", "move-grace": "6s"}
+KEYS = {"move-grace": "6s"}
 
 
 class StruckJobs(VolumeCase):
@@ -27,6 +27,8 @@ class StruckJobs(VolumeCase):
         self.cluster.must("placement", "together", "-db", DATABASE, "-on", ",".join(node.tcp for node in nodes))
 
     def set_factor(self, copies):
+        if copies == 1:
+            self.cluster.must("min-replicas", "1", "-db", DATABASE)
         self.cluster.write_command("UpdateRetentionPolicy", Database=DATABASE, Name="rp", ReplicaN=copies)
 
     def snapshot(self, node):
@@ -110,7 +112,7 @@ class StruckJobs(VolumeCase):
         self.assertEqual([node.count(DATABASE, "dropped") for node in (kept, restored)], [0, 0])
 
     def test_a_requested_repair_warns_of_an_old_disk_and_leaves_its_conflicts_to_heal(self):
-        kept, restored = self.begin_together(2, {"auto-refill": "false"})
+        kept, restored = self.begin_together(2, NO_REFILL)
         kept.write(DATABASE, [f"o v=1i {START}"], consistency="all")
         volume = self.snapshot(restored)
         restored.write(DATABASE, [f"o v=2i {START}"], consistency="all")
@@ -146,7 +148,7 @@ class StruckJobs(VolumeCase):
         self.assertEqual([self.owners(1), self.owners(2)], [set(sources)] * 2)
 
     def test_the_advice_works_when_the_factor_is_raised_and_the_only_owner_is_old(self):
-        (owner,) = self.begin_together(1, {"auto-refill": "true"})
+        (owner,) = self.begin_together(1, {})
         other = self.add()
         volume = self.snapshot(owner)
         self.set_factor(2)

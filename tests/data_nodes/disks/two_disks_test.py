@@ -10,7 +10,7 @@ from job_kit import DATABASE, SLOW, SWEEPING, bulk, numbers_on
 from scenario import data_node, pc
 from status_kit import codes, wait_status
 from tls_kit import TlsCase
-from volume_kit import VolumeCase, save_volume, write_to_all
+from volume_kit import NO_REFILL, VolumeCase, save_volume, write_to_all
 
 OLDEST, MIDDLE, NEWEST = range(1000), range(1000, 2000), range(2000, 3000)
 
@@ -29,7 +29,8 @@ class DoubleLoss(TlsCase, VolumeCase):
 
     def lose_both(self, keys):
         """Leaves NEWEST on the disowned node, and OLDEST on the owner. Returns the owner's volume with all points."""
-        self.form_with({"move-grace": "6s", **keys})
+        # An automatic refill would disown the emptied node before it has taken NEWEST.
+        self.form_with({"move-grace": "6s", **NO_REFILL, **keys})
         self.emptied, self.owner = self.add(), self.add()
         self.cluster.create_database(DATABASE, 2)
         write_to_all(self.owner, OLDEST)

@@ -1,9 +1,12 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 # The fake cannot count a range of time.
-almanac_scenario(busy_moves_test TIMEOUT 3600 REAL release ARGS BelowHalfTheRate DuringTheRounds)
+almanac_scenario(busy_moves_test TIMEOUT 3600 REAL all ARGS BelowHalfTheRate DuringTheRounds)
+# The sample omits the plain move, which DuringTheRounds also makes, and the heal, which lapse_test has too.
+almanac_sample(real_nodes_busy_moves_test TIER release ARGS -k over_tls -k refill -k DuringTheRounds)
+almanac_scenario(outrun_moves_test SCRIPT busy_moves_test TIMEOUT 1800 REAL release ARGS AboveTheRate)
 # It needs a core, or else the client outruns the merge.
-almanac_scenario(large_moves_test SCRIPT busy_moves_test TIMEOUT 3600 REAL release PROCESSORS 1 ARGS LikeTenGigabytes)
+almanac_scenario(large_moves_test SCRIPT busy_moves_test TIMEOUT 3600 REAL all PROCESSORS 1 ARGS LikeTenGigabytes)
 almanac_scenario(joining_test TIMEOUT 1800 REAL release)
 almanac_scenario(thin_link_test TIMEOUT 600 REAL real)
 # The fake does not compact by levels.
@@ -30,5 +33,6 @@ almanac_scenario(stalled_jobs_test TIMEOUT 600 FAKE all REAL real)
 almanac_scenario(strays_test TIMEOUT 400 FAKE all REAL release)
 almanac_scenario(stuck_nodes_test TIMEOUT 900 FAKE all REAL release)
 almanac_scenario(unreachable_nodes_test TIMEOUT 300 FAKE all REAL real)
-almanac_scenario(outrun_moves_test SCRIPT busy_moves_test TIMEOUT 1800 REAL release ARGS AboveTheRate)
-almanac_scenario(silent_senders_test TIMEOUT 1800 REAL release)
+almanac_scenario(silent_senders_test TIMEOUT 1800 REAL all)
+# The sample has one leader that is gone, and one upload that only pauses.
+almanac_sample(real_nodes_silent_senders_test TIER release ARGS -k loses_power -k no_byte -k names_the_job -k Restores)

@@ -192,8 +192,6 @@ class AboveTheRate(Case):
     lapse = Lapse(values_per_second=1500)
 
     def test_the_job_ends_and_no_node_reads_the_copy_too_early(self):
-        if not scenario.GATEWAYS:
-            self.skipTest("it needs --gateways")
         source, other, heir, _ = self.begin_large(spare_nodes=2, servers=3)
         readiness = []
         self.assertTrue(self.follow(self.start_move(source, heir), [other, heir], elects_at="join",

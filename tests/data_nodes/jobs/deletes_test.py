@@ -7,6 +7,7 @@ import time
 import disk_kit
 import job_kit
 import scenario
+import volume_kit
 from job_kit import DATABASE, INDEXES, SLOW, SWEEPING, bulk, is_receiving, lines, numbers_on
 from scenario import START, pc
 
@@ -14,16 +15,18 @@ DELETE = f"DELETE FROM m WHERE time >= {START + 400}"
 
 
 class Deletes(job_kit.JobCase):
+    """A case that deletes or loses points on the source alone has one replica, or else another would keep them."""
+
     def test_points_deleted_just_before_a_move_stay_deleted(self):
         for index in INDEXES:
             with self.subTest(index):
-                (source,) = self.begin(index=index)
+                source, other = self.begin(2, index=index)
                 destination = self.add()
                 source.flush_shard(1)
                 source.query(DELETE, DATABASE)
                 source.query("DROP SERIES FROM m WHERE s = '0'", DATABASE)
                 self.assert_ends(self.start_move(source, destination))
-                self.assert_only_on([destination], [number for number in range(400) if number % 8])
+                self.assert_only_on([other, destination], [number for number in range(400) if number % 8])
 
     def test_tombstones_that_are_never_compacted_only_delay_a_move(self):
         (source,) = self.begin()
@@ -86,7 +89,7 @@ class Deletes(job_kit.JobCase):
         self.assert_only_on([source])
 
 
-class Drops(job_kit.JobCase):
+class Drops(volume_kit.VolumeCase):
     def assert_drop_ends(self, job):
         """No node crashes, and no file of the database remains or returns."""
         running = [node for node in self.cluster.data if node.alive()]
@@ -100,8 +103,8 @@ class Drops(job_kit.JobCase):
     def test_during_each_step_of_a_move(self):
         for step in ("copy", "catch-up", "retire"):
             with self.subTest(step):
-                (source,) = self.begin(keys={"merge-read-rate": "2000000", "move-grace": "1s"})
-                source.write(DATABASE, bulk())
+                source, _ = self.begin(2, {"merge-read-rate": "2000000", "move-grace": "1s"})
+                source.write(DATABASE, bulk(), consistency="all")
                 job = self.start_move(source, self.add())
                 self.wait_step(job, step)
                 self.assert_drop_ends(job)
@@ -120,10 +123,11 @@ class Drops(job_kit.JobCase):
                 time.sleep(1)  # Reading the copy takes four seconds.
                 self.assert_drop_ends(1)
 
-    def test_during_a_heal(self):
+    def test_during_a_refill(self):
         _, emptied = self.begin_diverged("inmem")
+        self.cluster.let_the_leader_see()
         disk_kit.restart(emptied, emptied.wipe)
-        job = self.start("heal")
+        job = self.wait_for_job()
         time.sleep(1)  # Reading the copy takes four seconds.
         self.assert_drop_ends(job)
 

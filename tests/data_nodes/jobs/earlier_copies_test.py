@@ -14,7 +14,7 @@ EARLIER = range(2000, 2010)
 
 class EarlierCopies(job_kit.JobCase):
     def begin_with_copy(self):
-        (source,) = self.begin(keys=job_kit.SWEEPING, index="tsi1")
+        source, _ = self.begin(2, job_kit.SWEEPING, "tsi1")
         heir = self.add()
         heir.write_shard(DATABASE, 1, lines(EARLIER))
         return source, heir

@@ -47,7 +47,7 @@ class Interrupts(job_kit.JobCase):
         pc.wait_for("the node is removed", lambda: leaving.tcp not in self.cluster.must("show"), 120, 0.2)
 
     def test_ctrl_c_during_a_drain_advises_the_command_that_also_ends_the_draining(self) -> None:
-        (leaving,) = self.begin(keys=job_kit.SLOW)
+        leaving, _ = self.begin(2, job_kit.SLOW)
         leaving.write(job_kit.DATABASE, job_kit.bulk())
         self.add()
         node = leaving.tcp
@@ -65,9 +65,9 @@ class Interrupts(job_kit.JobCase):
 
     def test_copy_shard_leaves_a_frozen_leader(self) -> None:
         self.cluster = self.enterContext(kit.Cluster(3, job_kit.SLOW)).form()
-        (source,) = self.cluster.join_data(1, kit.QUICK)
-        self.cluster.create_database(job_kit.DATABASE, 1)
-        source.write(job_kit.DATABASE, job_kit.bulk())
+        source, _ = self.cluster.join_data(2, kit.QUICK)
+        self.cluster.create_database(job_kit.DATABASE)
+        source.write(job_kit.DATABASE, job_kit.bulk(), consistency="all")
         (destination,) = self.cluster.join_data(1, kit.QUICK)
         leader = self.cluster.leader()
         tool = self.spawn("copy-shard", source.tcp, destination.tcp, "1")

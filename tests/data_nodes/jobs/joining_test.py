@@ -67,8 +67,8 @@ class Case(job_kit.JobCase):
 
 class Backfill(Case):
     def move_during(self, batch):
-        (source,) = self.begin(keys=KEYS)
-        source.write(DATABASE, bulk()[:500])
+        source, other = self.begin(2, KEYS)
+        source.write(DATABASE, bulk()[:500], consistency="all")
         heir = self.add()
         job = self.move_with_backlog(source, heir, lines(range(1000, 1000 + BACKLOG)))
 
@@ -81,7 +81,7 @@ class Backfill(Case):
         with writing(source, batch) if batch else contextlib.nullcontext():
             pc.wait_for("the move ends", has_ended, 180, 0.2)
         self.assertGreaterEqual(self.job(job)["values-merged"], BACKLOG)
-        self.assert_only_on([heir], range(1000 + BACKLOG))
+        self.assert_only_on([other, heir], range(1000 + BACKLOG))
 
     def test_it_is_merged_before_the_join(self):
         self.move_during(None)
@@ -91,10 +91,9 @@ class Backfill(Case):
 
     def test_it_reaches_an_idle_shard_whose_copy_waits_for_its_database(self):
         """Shard 1 is idle, shard 2 was never written, and the rounds of shard 3 delay the join."""
-        (source,) = self.begin(keys=KEYS)
-        self.cluster.must("placement", "together")
+        source, _ = self.begin(2, KEYS)
         self.cluster.write_command("CreateShardGroup", Database=DATABASE, Policy="rp", Timestamp=START + DAY)
-        source.write(DATABASE, bulk(2))
+        source.write(DATABASE, bulk(2), consistency="all")
         heir = self.add()
         job = self.start("drain", source.tcp)
         self.wait_job(job, "uploads", lambda state: any(
@@ -130,8 +129,8 @@ class Backups(Case):
         return [value for (series, _, _), value in backup.values().items() if series == measurement]
 
     def test_overwrites_outrun_the_merge(self):
-        (source,) = self.begin(keys=KEYS)
-        source.write(DATABASE, bulk()[:500] + [f"old v=1i {START + n}" for n in range(BACKLOG)])
+        source, _ = self.begin(2, KEYS)
+        source.write(DATABASE, bulk()[:500] + [f"old v=1i {START + n}" for n in range(BACKLOG)], consistency="all")
         heir = self.add()
         job = self.move_with_backlog(source, heir, [f"old v=2i {START + n}" for n in range(BACKLOG)])
         with writing(source, churn):
@@ -151,7 +150,7 @@ class Backups(Case):
 
     def test_a_wait_for_the_start_of_a_group_is_outlasted(self):
         """The deletion waits until 80 s after a start that is 75 s away. A backup's usual patience is 120 s."""
-        (source,) = self.begin(keys={"move-grace": "8s"})
+        source, _ = self.begin(2, {"move-grace": "8s"})
         source.write(DATABASE, f"other v=1i {time.time_ns() + DAY}")
         job = self.start_move(source, self.add())
         self.wait_job(job, "waits for its grace", lambda state: (state["wait"] or {}).get("cause") == "grace")
@@ -171,9 +170,9 @@ class ContinuousQueries(Case):
         cluster = self.cluster = self.enterContext(kit.Cluster(1, KEYS)).form()
         self.addCleanup(self.print_jobs)
         self.settings = dataclasses.replace(kit.QUICK, continuous_query_interval="1s")
-        source = self.add()
-        cluster.create_database(DATABASE, 1, shard_duration="5200w")
-        source.write(DATABASE, bulk()[:500])
+        source, _ = self.add(), self.add()
+        cluster.create_database(DATABASE, shard_duration="5200w")
+        source.write(DATABASE, bulk()[:500], consistency="all")
         heir = self.add()
         cluster.let_the_leader_see()
         target = f"/lease?name=continuous_querier&nodeid={cluster.node_id(heir)}"

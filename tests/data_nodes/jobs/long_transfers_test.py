@@ -25,8 +25,10 @@ class LongTransfers(job_kit.JobCase):
         return float(value)
 
     def move_through_a_pause(self, source, role):
-        source.write(DATABASE, bulk())
-        source.flush_shard(1)
+        (other,) = self.owners() - {source}
+        source.write(DATABASE, bulk(), consistency="all")
+        for node in (source, other):
+            node.flush_shard(1)
         size = sum(map(os.path.getsize, disk_kit.files_of(source, DATABASE, 1, ".tsm")))
         destination = self.add()
         job = self.start_move(source, destination)
@@ -37,12 +39,12 @@ class LongTransfers(job_kit.JobCase):
         paused.resume()
         self.assert_ends(job, seconds=120)
         self.assertEqual(self.metric("almanac_job_uploaded_bytes_total"), size)
-        self.assert_only_on([destination])
+        self.assert_only_on([other, destination])
 
     def test_an_upload_continues_after_a_pause_of_either_node(self):
         for role, index in (("destination", "inmem"), ("source", "tsi1")):
             with self.subTest(role):
-                (source,) = self.begin(keys=SLOW, index=index)
+                source, _ = self.begin(2, SLOW, index)
                 self.move_through_a_pause(source, role)
 
     def test_an_upload_over_tls_continues_after_a_pause(self):
@@ -50,9 +52,9 @@ class LongTransfers(job_kit.JobCase):
         self.cluster.nodes[0].settings = {"data-use-tls": True, "data-insecure-tls": True}
         self.cluster.form()
         self.settings = dataclasses.replace(operator_kit.QUICK, tcp_tls=self_signed(self.cluster.root))
-        source = self.add()
-        self.cluster.create_database(DATABASE, 1)
-        source.write(DATABASE, lines(range(1000)))
+        source, _ = self.add(), self.add()
+        self.cluster.create_database(DATABASE)
+        source.write(DATABASE, lines(range(1000)), consistency="all")
         self.move_through_a_pause(source, "destination")
 
     def test_a_restore_continues_after_a_pause(self):

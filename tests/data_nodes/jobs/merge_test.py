@@ -160,14 +160,14 @@ class Merges(unittest.TestCase):
         for keys in ({}, {"debug-user": "admin", "debug-password": "secret"}):
             with self.subTest(keys), kit.Cluster(1, keys) as cluster:
                 cluster.form()
-                nodes = cluster.join_data(2, guarded)
+                nodes = cluster.join_data(3, guarded)
                 nodes[0].query("CREATE USER admin WITH PASSWORD 'secret' WITH ALL PRIVILEGES")
                 for node in nodes:
                     node.credentials = ("admin", "secret")
-                cluster.create_database("db", copies=1)
-                nodes[0].write("db", f"m v=1 {START}")
-                ((shard, source),) = [(shard, node) for node in nodes for shard in node.shards()]
-                (destination,) = set(nodes) - {source}
+                cluster.create_database("db")
+                nodes[0].write("db", f"m v=1 {START}", consistency="all")
+                ((shard, (source, other)),) = cluster.shards("db").items()
+                (destination,) = set(nodes) - {source, other}
                 cluster.ctl("move-shard", source.tcp, destination.tcp, str(shard), *kit.TO_THE_END,
                             bind=cluster.nodes[0].http)
                 self.assertEqual(destination.read_shard("db", shard), {(b"m", b"v", START): 1.0})
@@ -177,10 +177,10 @@ class Merges(unittest.TestCase):
         with kit.Cluster(1) as cluster:
             certificate, key = certificate_kit.self_signed(cluster.root)
             cluster.nodes[0].settings = {"data-use-tls": True, "https-ca-certificate": certificate}
-            nodes = cluster.begin(2, 1, data_node.Settings(tcp_tls=(certificate, key)))
-            nodes[0].write(kit.DATABASE, f"m v=1 {START}")
-            ((shard, source),) = [(shard, node) for node in nodes for shard in node.shards()]
-            (destination,) = set(nodes) - {source}
+            nodes = cluster.begin(3, 2, data_node.Settings(tcp_tls=(certificate, key)))
+            nodes[0].write(kit.DATABASE, f"m v=1 {START}", consistency="all")
+            ((shard, (source, other)),) = cluster.shards(kit.DATABASE).items()
+            (destination,) = set(nodes) - {source, other}
             # The fake ignores these keys.
             https = {"https-enabled": True, "https-certificate": certificate, "https-private-key": key}
             source.stop()

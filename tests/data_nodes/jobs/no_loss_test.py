@@ -8,6 +8,7 @@ import urllib.parse
 import operator_kit
 import scenario
 from scenario import data_node, harness, pc, shard_load
+from volume_kit import NO_REFILL
 
 QUICK = data_node.Settings(quick_handoff=True)
 
@@ -80,7 +81,7 @@ class NoLoss(unittest.TestCase):
             pc.wait_for("the node has left", lambda: not leaves.meta_servers(), 30, 0.1)
 
     def test_remove_shard_fills_a_replica_that_came_back_empty(self):
-        with scenario.Cluster(size=1) as cluster:
+        with operator_kit.Cluster(1, {"move-grace": "1m", **NO_REFILL}) as cluster:
             shard, full, emptied = with_shard(cluster, 2)
             pc.wait_for("the disk is marked", emptied.markers, 30, 0.1)
             cluster.let_the_leader_see()

@@ -42,27 +42,28 @@ def reasons(server: pc.Node) -> dict[str, dict[str, Any]]:
 class AfterRebalance(unittest.TestCase):
     cluster: kit.Cluster
 
-    def begin(self, servers: int = 1, copies: int = 1) -> None:
+    def begin(self, servers: int = 1, copies: int = 2) -> None:
         """All points are on `copies` nodes."""
         self.cluster = self.enterContext(kit.Cluster(servers))
         self.cluster.begin(copies, copies)
         self.cluster.fill(DAYS, POINTS)
 
-    def rebalance(self) -> dict[int, list[Node]]:
+    def rebalance(self, *homes: Node) -> dict[int, list[Node]]:
         before = self.cluster.shards(DATABASE)
+        self.cluster.must("placement", "together", "-db", DATABASE, "-on", ",".join(node.tcp for node in homes))
         self.cluster.must("rebalance", *kit.TO_THE_END)
         after = self.cluster.shards(DATABASE)
         self.assertNotEqual(after, before)
         return after
 
     def test_a_restore_keeps_the_present_owners_and_a_new_node(self) -> None:
-        self.begin(copies=2)
+        self.begin()
         cluster = self.cluster
         backup = back_up(cluster)
         saved = cluster.shards(DATABASE)
         (new,) = cluster.join_data(1, kit.QUICK)
         cluster.must("node-labels", "set", "-nodeid", str(cluster.node_id(new)), "-labels", '{"az":"east"}')
-        present = self.rebalance()
+        present = self.rebalance(cluster.data[0], new)
         moved = sum(present[shard] != saved[shard] for shard in saved)
         cluster.create_database("later")
         self.assertEqual(cluster.answer(*RESTORE, "-dry-run", backup)["summary"],
@@ -85,9 +86,9 @@ class AfterRebalance(unittest.TestCase):
     def test_an_import_adopts_the_moved_copies(self) -> None:
         self.begin()
         cluster, (server,) = self.cluster, self.cluster.nodes
-        cluster.join_data(1, kit.QUICK)
+        new = cluster.join_data(2, kit.QUICK)
         backup = back_up(cluster)
-        present = self.rebalance()
+        present = self.rebalance(*new)
         for process in (*cluster.data, server):
             process.stop()
         shutil.rmtree(server.dir)
@@ -99,11 +100,11 @@ class AfterRebalance(unittest.TestCase):
         self.assert_adopted(present)
 
     def test_an_import_adopts_the_copies_of_a_node_that_is_added_again(self) -> None:
-        self.begin()
+        self.begin(copies=1)
         cluster, (server,) = self.cluster, self.cluster.nodes
         backup = back_up(cluster)
         (new,) = cluster.join_data(1, kit.QUICK)
-        present = self.rebalance()
+        present = self.rebalance(new)
         for process in (*cluster.data, server):
             process.stop()
         shutil.rmtree(server.dir)
@@ -117,12 +118,12 @@ class AfterRebalance(unittest.TestCase):
     def test_a_recovery_from_a_server_that_lagged_adopts_the_moved_copies(self) -> None:
         self.begin(servers=3)
         cluster = self.cluster
-        cluster.join_data(1, kit.QUICK)
+        new = cluster.join_data(2, kit.QUICK)
         cluster.wait_equal()
         leader = cluster.leader()
         lagging = next(server for server in cluster.nodes if server is not leader)
         lagging.stop()
-        present = self.rebalance()
+        present = self.rebalance(*new)
         for server in cluster.nodes:
             server.kill()
         run_offline(lagging, "recover", "-y")
@@ -132,14 +133,14 @@ class AfterRebalance(unittest.TestCase):
     def test_after_a_recovery_an_earlier_drop_does_not_explain_the_newer_shards(self) -> None:
         self.begin(servers=3)
         cluster = self.cluster
-        (node,) = cluster.data
+        node = cluster.data[0]
 
         def advice(shard: int) -> str:
             found = wait_status(cluster, "the stray is reported", lambda found: any(
                 f"shard {shard}," in reason["text"] for reason in found["reasons"] if reason["code"] == "stray-copies"))
             return " ".join(reason["do"] for reason in found["reasons"])
         node.query(f"DROP DATABASE {DATABASE}")
-        cluster.create_database(DATABASE, 1)
+        cluster.create_database(DATABASE)
         cluster.wait_equal()
         lagging = next(server for server in cluster.nodes if server is not cluster.leader())
         lagging.stop()
@@ -153,7 +154,10 @@ class AfterRebalance(unittest.TestCase):
         self.assertRegex(advice(DAYS + 1), "can be newer than the backup.*bring-back-newer-shards")
 
     def assert_adopted(self, present: dict[int, list[Node]]) -> None:
-        pc.wait_for("the holders own their copies", lambda: self.cluster.shards(DATABASE) == present, 30, 0.1)
+        def as_sets(shards: dict[int, list[Node]]) -> dict[int, set[Node]]:
+            return {shard: set(owners) for shard, owners in shards.items()}
+        pc.wait_for("the holders own their copies",
+                    lambda: as_sets(self.cluster.shards(DATABASE)) == as_sets(present), 30, 0.1)
         self.cluster.wait_for_count(DATABASE, DAYS * POINTS)
         self.assertEqual(self.cluster.answer("show-shards", "-m")["shards"], [])
 

@@ -1,6 +1,9 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""What a rebalance plans from the sizes that data nodes list, and what it does when a disk is too small."""
+"""What a rebalance plans from the sizes that data nodes list, and what it does when a disk is too small.
+
+The databases are spread, because only then does a rebalance weigh single shards.
+"""
 import json
 import unittest
 
@@ -12,6 +15,12 @@ from operator_kit import DATABASE, QUICK, TO_THE_END
 from scenario import DAY, START, pc
 
 MIB = 1 << 20
+
+
+def begin(cluster, data_nodes, copies=2):
+    nodes = cluster.begin(data_nodes, copies)
+    cluster.spread()
+    return nodes
 
 
 def backfill(node, days, database=DATABASE):
@@ -34,9 +43,9 @@ def counts(cluster):
 class Plans(unittest.TestCase):
     def test_internal_is_not_balanced(self):
         with kit.Cluster(1) as cluster:
-            first, _ = cluster.begin(2)
+            first, _ = begin(cluster, 2)
             backfill(first, 6)
-            cluster.create_database("_internal", copies=1)
+            first.query('CREATE DATABASE "_internal" WITH REPLICATION 1 SHARD DURATION 1d NAME "rp"')
             first.write("_internal", [line.replace("bulk", f"bulk,s={n % 8}") for n, line in enumerate(bulk())],
                         consistency="all")
             internal = cluster.shards("_internal")
@@ -52,7 +61,7 @@ class Plans(unittest.TestCase):
         for copies in (1, 2):
             # The verifier would flush the shards before the first plan.
             with self.subTest(copies=copies), kit.Cluster(1, {"verify-interval": "0s"}) as cluster:
-                first, _ = cluster.begin(2, copies)
+                first, _ = begin(cluster, 2, copies)
                 backfill(first, 6)
                 cluster.join_data(1, QUICK)
                 logged = sum(shard["size"] for shard in first.shards().values()) / 6
@@ -67,7 +76,7 @@ class Plans(unittest.TestCase):
 
     def test_uneven_bytes_wait_after_a_rebalance_until_the_cluster_changes(self):
         with kit.Cluster(1) as cluster:
-            (first,) = cluster.begin(1, copies=1)
+            (first,) = begin(cluster, 1, copies=1)
             backfill(first, 5)
             flush(cluster)
             cluster.join_data(1, QUICK)
@@ -83,7 +92,7 @@ class Plans(unittest.TestCase):
 
     def test_a_database_is_rebalanced_a_few_moves_at_a_time(self):
         with kit.Cluster(1) as cluster:
-            first, _ = cluster.begin(2)
+            first, _ = begin(cluster, 2)
             cluster.create_database("other")
             backfill(first, 6)
             backfill(first, 3, "other")
@@ -96,17 +105,16 @@ class Plans(unittest.TestCase):
 
 
 class SmallDisk(unittest.TestCase):
-    def begin(self, servers):
-        """One node has 30 shards of 1 MiB, and a new one 11 MiB of free space."""
-        self.cluster = cluster = self.enterContext(kit.Cluster(servers))
-        (source,) = cluster.begin(1, copies=1)
+    def begin(self, servers, keys=None):
+        """One node has 30 shards of 1 MiB. Returns a new one, whose disk could take half of them."""
+        self.cluster = cluster = self.enterContext(kit.Cluster(servers, keys))
+        (source,) = begin(cluster, 1, copies=1)
         for day in range(30):
             source.write(DATABASE, bulk(day)[:520])
         flush(cluster)
         small = cluster.new_data(QUICK)
         self.enterContext(disk_kit.small_disk(small))
         cluster.must("add-data", small.start().tcp)
-        disk_kit.leave_free(small, 11 * MIB)
         return small
 
     def assert_complete(self):
@@ -123,9 +131,12 @@ class SmallDisk(unittest.TestCase):
         small.write(DATABASE, [f"m,s={n} v=1i {START + 40 * DAY}" for n in range(16)], consistency="all")
 
     def test_the_first_lack_of_space_stops_all_copies_also_under_the_next_leader(self):
-        small = self.begin(3)
+        """Another file takes the space after the plan, which knows the free space from the gateway."""
+        small = self.begin(3, {"merge-read-rate": "3000000"})
         cluster = self.cluster
-        done = cluster.ctl("rebalance", *TO_THE_END)
+        cluster.must("rebalance", "-y")
+        disk_kit.leave_free(small, 6 * MIB)
+        done = cluster.ctl("jobs", "show", "1", "-wait", "80s")
         self.assertEqual(done.returncode, 1, done.stdout)
         tasks = cluster.leader().get_json("/jobs?id=1")["tasks"]
         self.assertEqual((len(tasks), {task["result"] for task in tasks}), (15, {"done", "refused"}), tasks)

@@ -23,8 +23,9 @@ class Progress(job_kit.JobCase):
         return [os.path.join(harness.BIN, "influxd-ctl"), "-bind", self.cluster.nodes[0].http, *words]
 
     def test_a_move_that_waits_out_its_grace(self) -> None:
-        (source,) = self.begin(keys={"move-grace": "1m"})
-        source.flush_shard(1)   # Otherwise its size changes, and the check for late writes adds its reads to the 60 %.
+        source, other = self.begin(2, {"move-grace": "1m"})
+        for node in (source, other):  # Otherwise a size changes, and the check for late writes adds to the 60 %.
+            node.flush_shard(1)
         job = self.start_move(source, self.add())
         self.wait_step(job, "catch-up")
         self.assertEqual([self.job(job)[key] for key in ("shards-done", "shards-running", "percent")], [0, 1, 60])

@@ -27,6 +27,7 @@ class UnderWrites(unittest.TestCase):
     def test_one_rebalance_grows_the_cluster_through_a_change_of_leader(self):
         with kit.Cluster() as cluster:
             old = cluster.begin(2)
+            cluster.spread()  # A single database grows onto a new node only then.
             cluster.fill(DAYS)
             with cluster.load(old, DAYS) as load:
                 load.wait_for(300)
@@ -60,17 +61,18 @@ class UnderWrites(unittest.TestCase):
 
     def test_a_drained_node_is_removed(self):
         with kit.Cluster() as cluster:
-            *staying, leaving = cluster.begin(3, copies=1)
+            nodes = cluster.begin(3)
             cluster.fill(3)
+            leaving = cluster.shards(DATABASE)[1][0]
+            staying = [node for node in nodes if node is not leaving]
             with cluster.load(staying, 3) as load:
                 load.wait_for(300)
-                self.assertNotEqual(cluster.owned_by(leaving), set())
                 self.assertIn("is drained", cluster.must("drain", leaving.tcp, *TO_THE_END))
                 staying[0].write(DATABASE, f"m v=1i {scenario.START}")
                 self.assertEqual((cluster.owned_by(leaving), leaving.shards()), (set(), {}))
                 cluster.must("remove-data", leaving.tcp)
                 load.wait_for(100)
-                self.assert_whole(cluster, load, copies=1)
+                self.assert_whole(cluster, load)
 
     def test_heal_replaces_a_dead_node(self):
         with kit.Cluster() as cluster:
@@ -90,20 +92,8 @@ class UnderWrites(unittest.TestCase):
                 load.wait_for(100)
                 self.assert_whole(cluster, load)
 
-    def test_heal_refills_a_node_that_came_back_empty(self):
-        with kit.Cluster(1) as cluster:
-            full, emptied = cluster.begin(2)
-            cluster.fill(2)
-            emptied.kill()
-            emptied.wipe()
-            emptied.start()
-            self.assertEqual(cluster.answer("heal", *TO_THE_END)["move-count"], 2)
-            for shard in cluster.shards(DATABASE):
-                self.assertEqual(len(emptied.read_shard(DATABASE, shard)), 100)
-                self.assertEqual(emptied.read_shard(DATABASE, shard), full.read_shard(DATABASE, shard))
-
     def test_repair_merges_diverged_replicas(self):
-        with kit.Cluster() as cluster:
+        with kit.Cluster(3, {"auto-repair": "false"}) as cluster:
             nodes = cluster.begin(2, settings=data_node.Settings(handoff=False))
             cluster.fill(3)
             with cluster.load(nodes, 3) as load:
@@ -122,7 +112,7 @@ class UnderWrites(unittest.TestCase):
         with kit.Cluster(1, {"zone-label": "az"}) as cluster:
             nodes = cluster.begin(4)
             cluster.fill(2)
-            # The labels put both replicas of one shard in one zone.
+            # The labels put both replicas in one zone.
             crowded = next(iter(cluster.shards(DATABASE).values()))
             zones = {node: "east" if node in crowded else "west" for node in nodes}
             for node, zone in zones.items():
@@ -141,8 +131,10 @@ class UnderWrites(unittest.TestCase):
 
     def test_self_healing_waits_out_an_outage_and_then_heals(self):
         with kit.Cluster(3, {"heal-after": "5s"}) as cluster:
-            survivor, returning, dead = cluster.begin(3)
+            nodes = cluster.begin(3)
             cluster.fill(3)
+            returning, dead = cluster.shards(DATABASE)[1]
+            (survivor,) = set(nodes) - {returning, dead}
             lost = cluster.owned_by(dead)
             with cluster.load([survivor], 3) as load:
                 load.wait_for(100)

@@ -13,6 +13,9 @@ QUICK = data_node.Settings(quick_handoff=True)
 class ShardCopies(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(scenario.Cluster(size=1))
+        # The leader must leave the copies as the nodes make them.
+        self.cluster.nodes[0].environment |= {"INFLUXDB_SHARDS_AUTO_REFILL": "false",
+                                              "INFLUXDB_SHARDS_AUTO_REPAIR": "false"}
         self.cluster.form()
         self.first, self.second = self.cluster.join_data(2, QUICK)
         self.cluster.create_database("db", copies=2, shard_duration="5200w")

@@ -17,7 +17,8 @@ SCRIPT = os.path.join(scenario.ROOT, "deploy/helm/almanac/files/shrink.sh")
 class Hook(unittest.TestCase):
     def start(self, servers, grace="500ms"):
         self.cluster = self.enterContext(operator_kit.Cluster(servers, {"move-grace": grace}))
-        self.cluster.begin(4)
+        leaving = self.cluster.begin(4)[2:]
+        self.cluster.must("placement", "together", "-db", DATABASE, "-on", ",".join(node.tcp for node in leaving))
         self.cluster.fill(2)
 
     def shrink(self, data, meta=None, seconds=150, bind=None):

@@ -34,8 +34,9 @@ def is_stopped(process):
 
 class SenderCase(tls_kit.TlsCase):
     def begin_with_tls(self, keys=None, servers=1, uses_gateways=True):
-        if not (scenario.REAL and scenario.GATEWAYS):
-            self.skipTest("it needs --nodes real and --gateways")
+        """The shard has one replica, because a job would also read another one at the low merge-read-rate."""
+        if not scenario.REAL:
+            self.skipTest("it needs --nodes real")
         self.form(data_node.Settings(quick_handoff=True, announce_interval="300ms"), keys, servers)
         self.cluster.uses_gateways = uses_gateways
         source = self.add()
@@ -232,4 +233,5 @@ class Restores(SenderCase):
 
 
 if __name__ == "__main__":
+    scenario.isolate()
     scenario.main()

@@ -17,6 +17,7 @@ from tool_kit import Terminal  # isort: skip
 
 class SlowJobs(job_kit.JobCase):
     def begin_slowly(self, rate, copies=1, days=1):
+        """A move would also read a second replica at this rate, which adds minutes."""
         nodes = self.begin(copies, {"merge-read-rate": str(rate), "verify-interval": "0s"})
         for day in range(days):
             nodes[0].write(DATABASE, bulk(day), consistency="all")
@@ -26,7 +27,7 @@ class SlowJobs(job_kit.JobCase):
         return nodes
 
     def test_a_copy_shows_its_rate_and_the_time_left(self):
-        (source,) = self.begin_slowly(40_000)
+        source, _ = self.begin_slowly(40_000, copies=2)
         destination = self.add()
         number = self.start_move(source, destination)
         self.wait_job(number, "has copied a part", lambda job: job["percent"] >= 8 and job["bytes-per-second"])

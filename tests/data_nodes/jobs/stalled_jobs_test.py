@@ -66,7 +66,7 @@ class StalledJobs(unittest.TestCase):
     def test_a_node_is_not_drained_during_a_move_to_it(self):
         # At this rate, the copy cannot end during the test.
         with kit.Cluster(1, {"merge-read-rate": "1"}) as cluster:
-            (source,) = cluster.begin(1, copies=1)
+            source, _ = cluster.begin(2)
             cluster.fill(1, POINTS)
             (new,) = cluster.join_data(1, QUICK)
             cluster.must("move-shard", source.tcp, new.tcp, "1")

@@ -30,7 +30,7 @@ class Strays(job_kit.JobCase):
         self.assertEqual(len(owner.read_shard(DATABASE, 1)), 1000)
 
     def test_another_clusters_shard_is_kept_until_it_is_deleted(self):
-        (owner,) = self.begin(keys=SWEEPING)
+        owner, _ = self.begin(2, SWEEPING)
         node = self.add_foreign("payroll", [f"salary,who=p{n} v={n}i {START}" for n in range(100)])
         self.assert_stray_stays(node)
         self.assert_merge_is_refused(owner, node, "payroll")
@@ -58,7 +58,7 @@ class Strays(job_kit.JobCase):
 
     def test_a_listed_copy_without_its_directory_is_not_deleted(self):
         """A write during a DROP DATABASE can leave one, and its removal would crash the node."""
-        (node,) = self.begin()
+        node, _ = self.begin(2)
         node.write_shard("dropped", 70, lines([1]))
         shutil.rmtree(os.path.join(node.data_dir, "dropped"))
         self.assertIn("restart the node", self.assert_ends(self.start("strays", "delete", node.tcp), "refused"))
@@ -67,17 +67,17 @@ class Strays(job_kit.JobCase):
         self.assertNotIn(70, node.shards())
 
     def test_a_copy_with_times_outside_the_group_is_not_merged(self):
-        (owner,) = self.begin()
+        owner, _ = self.begin(2)
         self.assert_merge_is_refused(owner, self.add_foreign(DATABASE, lines([5]) + lines([5], day=-400)), DATABASE)
 
     def test_a_copy_that_looks_like_ours_is_merged_only_on_request(self):
-        (owner,) = self.begin(keys=SWEEPING)
+        owner, other = self.begin(2, SWEEPING)
         node = self.add_foreign(DATABASE, lines(range(900, 1100)))
         self.assert_stray_stays(node)
         self.assertIn("stray", self.assert_ends(self.start_move(owner, node), "refused"))
         self.assertEqual((numbers_on(owner), numbers_on(node)), (list(range(1000)), list(range(900, 1100))))
         self.cluster.must("strays", "merge", node.tcp, *kit.TO_THE_END)
-        self.assert_only_on([owner], range(1100))
+        self.assert_only_on([owner, other], range(1100))
 
     def test_a_copy_that_opens_after_a_cancelled_move_is_kept(self):
         (owner,) = self.begin(keys=SWEEPING)
@@ -112,13 +112,13 @@ class Strays(job_kit.JobCase):
         self.assertEqual((numbers_on(owner), numbers_on(node)), (list(range(1000)), list(range(900, 1100))))
 
     def test_an_owners_copy_is_no_stray(self):
-        (owner,) = self.begin()
+        owner, other = self.begin(2)
         for verb in ("merge", "delete"):
             self.assertEqual(self.cluster.ctl("strays", verb, owner.tcp, "1", *kit.TO_THE_END).returncode, 1)
-        self.assert_only_on([owner])
+        self.assert_only_on([owner, other])
 
     def test_remove_data_leaves_strays_in_place(self):
-        (owner,) = self.begin()
+        owner, _ = self.begin(2)
         node = self.add_foreign(DATABASE, lines(range(1000, 1100)))
         removed = self.cluster.ctl("remove-data", node.tcp)
         self.assertEqual(removed.returncode, 0, removed.stderr)

@@ -12,12 +12,16 @@ from scenario import DAY, pc
 
 class StuckNodes(job_kit.JobCase):
     def begin_upload(self, keys=SLOW):
-        (source,) = self.begin(keys=keys)
-        source.write(DATABASE, bulk())
+        source, self.other = self.begin(2, keys)
+        source.write(DATABASE, bulk(), consistency="all")
         destination = self.add()
         job = self.start_move(source, destination)
         pc.wait_for("the upload runs", lambda: is_receiving(destination), 30)
         return source, destination, job
+
+    def create_live(self, *homes):
+        self.cluster.create_database("live")
+        self.cluster.must("placement", "together", "-db", "live", "-on", ",".join(node.tcp for node in homes))
 
     def test_cancel_frees_a_task_whose_node_is_frozen(self):
         for role in ("destination", "source"):
@@ -30,14 +34,14 @@ class StuckNodes(job_kit.JobCase):
                 self.assertEqual(self.job(job)["state"], "cancelled")
                 frozen.resume()
                 self.wait_removed(destination)
-                self.assert_only_on([source])
+                self.assert_only_on([source, self.other])
 
     def test_remove_data_frees_a_task_whose_destination_is_frozen(self):
         source, destination, job = self.begin_upload()
         destination.pause()
         self.cluster.must("remove-data", "-force", destination.tcp)
         self.assert_ends(job, "node-removed", 20)
-        self.assertEqual((self.owners(), numbers_on(source)), ({source}, list(range(1000))))
+        self.assertEqual((self.owners(), numbers_on(source)), ({source, self.other}, list(range(1000))))
 
     def test_a_task_gives_up_on_a_frozen_destination(self):
         source, destination, job = self.begin_upload({**SLOW, **SWEEPING})
@@ -46,10 +50,11 @@ class StuckNodes(job_kit.JobCase):
         self.assertIn(destination.tcp, self.assert_ends(job, "node-failed", GIVING_UP_SECONDS))
         destination.resume()
         self.wait_removed(destination)
-        self.assert_only_on([source])
+        self.assert_only_on([source, self.other])
 
     def test_a_dead_node_stalls_no_move_between_the_others(self):
         (source,) = self.begin(keys=SWEEPING)
+        self.cluster.spread()  # One job then has independent moves to two nodes.
         for day in range(1, 6):
             source.write(DATABASE, lines(range(1000), day))
         alive, dead = self.add(), self.add()
@@ -69,10 +74,10 @@ class StuckNodes(job_kit.JobCase):
         self.cluster.wait_for_count(DATABASE, 6000)
 
     def test_a_shard_that_is_created_during_an_upload_stops_no_writes(self):
-        (source,) = self.begin(keys={"merge-read-rate": "100000"})
-        source.write(DATABASE, bulk())
+        source, _ = self.begin(2, {"merge-read-rate": "100000"})
+        source.write(DATABASE, bulk(), consistency="all")
         destination = self.add()
-        self.cluster.create_database("live", copies=2)
+        self.create_live(source, destination)
         destination.write("live", lines([0]), consistency="all")
         job = self.start_move(source, destination)
         pc.wait_for("the upload runs", lambda: is_receiving(destination), 30)
@@ -86,9 +91,9 @@ class StuckNodes(job_kit.JobCase):
         self.assertFalse(self.job(job)["finished"])
 
     def test_upcoming_shards_are_created_before_an_upload(self):
-        (source,) = self.begin()
+        source, _ = self.begin(2)
         destination = self.add()
-        self.cluster.create_database("live", copies=2)
+        self.create_live(source, destination)
         self.cluster.write_command("CreateShardGroup", Database="live", Policy="rp", Timestamp=time.time_ns() + DAY)
         self.assert_ends(self.start_move(source, destination))
         self.assertEqual(set(destination.shards()), {1, *self.cluster.shards("live")})
@@ -112,7 +117,7 @@ class CopyShard(job_kit.JobCase):
         self.assert_only_on([source, other])
 
     def test_it_copies_a_shard_of_a_deleted_group_without_a_job(self):
-        (source,) = self.begin()
+        source, _ = self.begin(2)
         destination = self.add()
         self.cluster.write_command("DeleteShardGroup", Database=DATABASE, Policy="rp", ShardGroupID=1)
         self.cluster.must("copy-shard", source.tcp, destination.tcp, "1")

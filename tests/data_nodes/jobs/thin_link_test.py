@@ -15,10 +15,11 @@ def wide_points(numbers):
 
 class ThinLink(joining_test.Case):
     def test_the_copy_is_marked_and_the_status_names_the_link(self):
-        cluster = self.cluster = self.enterContext(site_kit.Cluster([EAST], [EAST, WEST]))
-        source, heir = cluster.data
+        cluster = self.cluster = self.enterContext(site_kit.Cluster([EAST], [EAST, EAST, WEST]))
+        source, other, heir = cluster.data
         cluster.form().add(source)
-        cluster.create_database(DATABASE, 1)
+        cluster.add(other)
+        cluster.create_database(DATABASE)
         source.write(DATABASE, bulk()[:20])
         cluster.add(heir)
         cluster.spread_out(Link(30, 2))

@@ -29,7 +29,6 @@ class Firewall(tls_kit.TlsCase):
     def setUp(self):
         self.form(dataclasses.replace(kit.QUICK, prefix=("setpriv", "--regid", OLD_GROUP, "--keep-groups")))
         self.old = [self.add(), self.add()]
-        self.cluster.must("placement", "together")
         for name in (DATABASE, "other"):
             self.cluster.create_database(name)
             self.old[0].write(name, lines(range(1000)), consistency="all")

@@ -8,6 +8,7 @@ import dataclasses
 import itertools
 import os
 import resource
+import shutil
 import subprocess
 import time
 import unittest
@@ -116,9 +117,8 @@ def fill(node: data_node.DataNode) -> None:
 def leave_free(node: data_node.DataNode, size: int) -> None:
     """Fills the disk up to its last `size` bytes. The fake reads how much its shards may take."""
     if scenario.REAL:
-        fill(node)
-        path = os.path.join(node.data_dir, "full")
-        os.truncate(path, os.path.getsize(path) - size)
+        with open(os.path.join(node.data_dir, "full"), "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(node.data_dir).free - size)
     else:
         with open(os.path.join(node.data_dir, "size"), "w", encoding="ascii") as file:
             file.write(str(sum(shard["size"] for shard in node.shards().values()) + size))

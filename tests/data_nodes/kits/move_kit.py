@@ -20,7 +20,7 @@ STEPS = ("queued", "clear", "copy", "join", "catch-up", "retire", "delete", "fin
 #: A step, and the process to kill at it.
 Fault = tuple[str, str]
 FAULTS: list[Fault] = list(itertools.product(STEPS[1:-1], ("source", "destination", "leader")))
-#: Replicas by database. On three nodes, each database has three shards.
+#: Replicas by database. A second replica can hide a faulty move. On three nodes, each database has three shards.
 DATABASES = {"single": 1, "double": 2}
 WAVE = 5
 
@@ -95,7 +95,7 @@ def under_load(cluster: scenario.Cluster, pause: float = 0.25) -> Iterator[Moves
     """Forms the cluster with three data nodes of both index types, each of which takes current and late points."""
     for server in cluster.nodes:
         server.environment["INFLUXDB_SHARDS_MOVE_GRACE"] = "1s"
-    cluster.form().place_as_the_reference()  # form() omits that for a server with a planted bug.
+    cluster.form().spread()  # A wave needs several shards that take current points.
     nodes = [*cluster.join_data(2, data_node.Settings(quick_handoff=True, index="tsi1")),
              *cluster.join_data(1, data_node.Settings(quick_handoff=True, index="inmem"))]
     with contextlib.ExitStack() as stack:

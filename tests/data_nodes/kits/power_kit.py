@@ -93,7 +93,7 @@ class Host:
 
 
 class Cluster(operator_kit.Cluster):
-    """Each host runs a meta server and a real data node with tsi1 and a gateway. The data nodes have not been added yet."""
+    """Each host runs a meta server and a real data node with tsi1 and a gateway. No data node has been added yet."""
 
     def __init__(self, file_system: type[mounts.Image], size: int = 3) -> None:
         super().__init__(0)
