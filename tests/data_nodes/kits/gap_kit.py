@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster with gateways and default settings, hosts that go off, and an undisturbed InfluxDB to compare it with."""
+"""A cluster whose hosts go off, and an undisturbed InfluxDB to compare it with."""
 import concurrent.futures
 import contextlib
 import dataclasses
@@ -129,6 +129,7 @@ class GapCase(unittest.TestCase):
     @contextlib.contextmanager
     def off(self, node: GatedNode) -> Iterator[None]:
         """The node's host answers no packet, and closes no connection. The caller starts the node afterwards."""
+        assert scenario.IS_ISOLATED, "call scenario.isolate() first"
         table, ports = "off_" + node.name, ", ".join(each.split(":")[1] for each in (node.tcp, node.http))
         rules = f"meta l4proto tcp ct original proto-dst {{ {ports} }} drop"
         subprocess.run(["nft", "-f", "-"], text=True, check=True, timeout=60,
