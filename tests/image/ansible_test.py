@@ -232,10 +232,10 @@ class FromTheLastRelease(kit.SiteTest):
 
 class Upgrade(FromTheLastRelease):
     def test_a_cluster_is_upgraded_under_writes(self):
-        """It has the rules of that release for port 8088. The cluster of TakeOver has none."""
+        """The upgrade also ends the trust in the whole network, so port 8088 closes."""
         self.boot(self.enterContext(contextlib.ExitStack()), FOUR.split(), admin="db1")
         self.supply_downloads()
-        self.supply_the_last_release("0.11.0")
+        self.supply_the_last_release("0.12.0")
         self.follow("Steps", slice(1))
         self.write_inventory(THREE, THREE, BALANCERS, almanac_data_settings={"data": {"index-version": "inmem"}},
                              almanac_trusted_networks=["10.99.0.0/24"])
@@ -252,7 +252,7 @@ class Upgrade(FromTheLastRelease):
         traffic.count_and_write()
 
     def pretend_an_older_release(self, name):
-        self.hosts[name].shell("sed -i '/^Package: almanac-meta$/,/^$/ s/^Version: .*/Version: 0.10.0/' "
+        self.hosts[name].shell("sed -i '/^Package: almanac-meta$/,/^$/ s/^Version: .*/Version: 0.11.0/' "
                                "/var/lib/dpkg/status")
 
     def refuse_mistakes(self):
@@ -279,7 +279,7 @@ class Upgrade(FromTheLastRelease):
     def follow_the_steps_for_an_older_release(self):
         self.pretend_an_older_release("db2")
         with self.unchanged():
-            self.play(failure="db2 runs 0.10.0, but a rolling upgrade needs 0.11.0")
+            self.play(failure="db2 runs 0.11.0, but a rolling upgrade needs 0.12.0")
         command = re.search("Stop them: (ansible .*')", self.output())[1]
         self.admin.shell("LC_ALL=C.UTF-8 " + command.replace("INVENTORY", "/root/cluster/inventory.yml"))
         self.assertEqual(stopped(self.play()), [])
@@ -297,7 +297,7 @@ class TakeOver(FromTheLastRelease):
     def follow_the_old_steps(self):
         self.supply_downloads()
         production.supply_telegraf(self.admin)
-        kit.pack_released(released.LAST, "0.11.0", self.files / "release", self.files)
+        kit.pack_released(released.LAST, "0.12.0", self.files / "release", self.files)
         steps = shell_blocks.extract(kit.released_file(released.LAST, "docs/production_shell.md"), "Steps")
         steps.insert(1, shell_blocks.Block(f"sed -i /index-version/d {production.EXAMPLES}/influxdb.conf"))
         with shell_blocks.shell({}) as shell:

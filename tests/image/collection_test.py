@@ -154,10 +154,10 @@ class Checks(Case):
             surveys = {host: {"members": each, "boot_id": host} for host, each in members.items()}
             self.assertIn(message, next(checks.membership_problems(self.site(meta="m n"), surveys)))
 
-    def test_only_servers_before_0_11_0_are_refused(self):
-        versions = {"a": "0.9.0", "b": "1.8.11-almanac0.10.0", "c": "0.11.0-1", "d": "1.0.0", "stopped": ""}
+    def test_only_servers_before_0_12_0_are_refused(self):
+        versions = {"a": "0.9.0", "b": "1.8.11-almanac0.11.0", "c": "0.12.0-1", "d": "1.0.0", "stopped": ""}
         self.assertEqual(re.findall(r"(\w+) runs", next(checks.age_problems(versions))), ["a", "b"])
-        self.assertEqual(list(checks.age_problems({"c": "0.11.0"})), [])
+        self.assertEqual(list(checks.age_problems({"c": "0.12.0"})), [])
 
     def test_a_restore_needs_empty_hosts_or_an_unfinished_rebuild(self):
         rebuilding = self.site(almanac_restore="/backups")
