@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """With default settings, a single node's statements give databases that survive a disk and answer right."""
 import os
-import shlex
 import subprocess
 import tempfile
 from pathlib import Path
@@ -13,7 +12,7 @@ import operator_kit as kit
 import scenario
 from job_kit import DATABASE, lines, numbers_on
 from scenario import DAY, START, pc
-from status_kit import codes, note, status, wait_status
+from status_kit import codes, note, wait_status
 
 PROVISIONING = (f"CREATE DATABASE {DATABASE} WITH DURATION 0s SHARD DURATION 1d NAME rp",
                 "CREATE DATABASE pasted WITH DURATION 90d REPLICATION 1",
@@ -28,6 +27,13 @@ class Case(job_kit.JobCase):
         self.settings = kit.QUICK
         self.addCleanup(self.print_jobs)
         return [self.add() for _ in range(nodes)]
+
+    def provision(self, database):
+        """Asks for one replica, as a single node's statements do, and makes no exception from the minimum."""
+        self.cluster.data[0].query(
+            f"CREATE DATABASE {database} WITH DURATION INF REPLICATION 1 SHARD DURATION 1d NAME rp")
+        for node in self.cluster.data:
+            pc.wait_for(f"{node.name} knows {database}", lambda node=node: database in node.databases())
 
     def wait_ok(self, seconds=90):
         return wait_status(self.cluster, "the status is OK, and no job runs", lambda found: found["verdict"] == "ok"
@@ -47,8 +53,7 @@ class Growth(Case):
     def test_each_answer_is_that_of_a_single_node(self):
         if not scenario.REAL:
             self.skipTest("the fake data node cannot run these queries")
-        single = self.enterContext(kit.Cluster(1))
-        single.begin(1, copies=1)
+        single = self.enterContext(answers_kit.single_node())
         first, _ = self.begin_default(2)
         for statement in PROVISIONING * 2:
             first.query(statement)
@@ -80,7 +85,7 @@ class Minimum(Case):
     def test_the_factor_stays_as_sent_and_the_tools_show_the_effective_number(self):
         first, *_ = self.begin_default(3)
         for _ in range(2):
-            self.cluster.create_database(DATABASE, 1)
+            self.provision(DATABASE)
         first.write(DATABASE, lines(range(100)), consistency="all")
         self.assertEqual(self.cluster.metadata()["Databases"][0]["RetentionPolicies"][0]["ReplicaN"], 1)
         self.assertEqual([len(owners) for owners in self.cluster.shards(DATABASE).values()], [2])
@@ -92,7 +97,7 @@ class Minimum(Case):
     def test_older_shards_get_their_replica_when_a_node_joins_or_an_exception_ends(self):
         (first,) = self.begin_default(1)
         for database in (DATABASE, "scratch"):
-            self.cluster.create_database(database, 1)
+            self.provision(database)
             first.write(database, lines(range(1000)))
         self.cluster.must("min-replicas", "1", "-db", "scratch")
         second = self.add()
@@ -110,7 +115,7 @@ class Minimum(Case):
 
     def test_a_drain_keeps_the_minimum_if_it_can(self):
         first, second = self.begin_default(2)
-        self.cluster.create_database(DATABASE, 1)
+        self.provision(DATABASE)
         first.write(DATABASE, lines(range(1000)), consistency="all")
         third = self.add()
         self.assertNotIn("below the minimum", self.cluster.must("drain", first.tcp, "-y", "-wait", "1m"))
@@ -129,26 +134,10 @@ class Minimum(Case):
 
 
 class Spreading(Case):
-    def test_it_needs_gateways_or_force_and_the_advice_gathers_the_database(self):
-        first, *_ = self.begin_default(3)
-        self.cluster.create_database(DATABASE, 2)
-        for words in ((), ("-db", DATABASE), ("-dry-run",)):
-            self.assertIn("no gateway has responded", self.refusal("placement", "spread", *words))
-        self.assertEqual(self.placed()["rule"], "together")
-        self.cluster.must("placement", "spread", "-db", DATABASE, "-force")
-        first.write(DATABASE, lines(range(1000)), consistency="all")
-        (reason,) = wait_status(self.cluster, "a warning", lambda found: codes(found) == {"databases-split"})["reasons"]
-        gather, rebalance = (shlex.split(command)[1:] for command in reason["commands"])
-        self.cluster.must(*gather)
-        job = self.start(*rebalance)
-        self.assertEqual(status(self.cluster)["verdict"], "ok", "a running job is gathering it")
-        self.assert_ends(job)
-        self.assertIn("restore -merge", note(self.wait_ok(), "groups-divided")["advice"])
-        self.assertIn("have several shards", " ".join(self.cluster.must("placement").split()))
-
     def test_a_restore_keeps_a_split_database_spread_and_follows_the_minimum(self):
         first, *_ = self.begin_default(2)
-        self.cluster.place_as_the_reference().create_database(DATABASE, 1)
+        self.cluster.must("placement", "spread")
+        self.cluster.create_database(DATABASE, copies=1)
         first.write(DATABASE, lines(range(1000)), consistency="all")
         backup = self.enterContext(tempfile.TemporaryDirectory())
         self.cluster.must("backup", backup)
@@ -162,7 +151,7 @@ class Spreading(Case):
 class Guards(Case):
     def begin_with_two_copies(self, keys=None):
         nodes = self.begin_default(2, keys)
-        self.cluster.create_database(DATABASE, 1)
+        self.provision(DATABASE)
         nodes[0].write(DATABASE, lines(range(1000)), consistency="all")
         return nodes
 
@@ -205,7 +194,7 @@ class Guards(Case):
     def test_the_files_of_a_lost_shard_stay_until_it_is_given_up(self):
         (first,) = self.begin_default(1, job_kit.SWEEPING)
         self.cluster.must("min-replicas", "1")
-        self.cluster.create_database(DATABASE, 1)
+        self.provision(DATABASE)
         first.write(DATABASE, lines(range(1000)))
         first.flush_shard(1)
         self.cluster.let_the_leader_see()

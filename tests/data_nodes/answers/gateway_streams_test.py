@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Slow, cut and empty streams of real nodes behind gateways, read through a node that owns nothing."""
+"""Slow, cut and empty streams of real nodes, read through a node that owns nothing."""
 import concurrent.futures
 import csv
 import signal
@@ -30,8 +30,8 @@ FLUX = {"http": {"flux-enabled": True}}
 
 class Case(tls_kit.TlsCase):
     def begin(self, owners, asker_keys=None, uses_tls=False):
-        if not (scenario.REAL and scenario.GATEWAYS):
-            self.skipTest("it needs --nodes real and --gateways")
+        if not scenario.REAL:
+            self.skipTest("it needs --nodes real")
         self.form(data_node.Settings(), uses_tls=uses_tls)
         self.owners = self.cluster.join_data(owners, self.settings)
         self.asker = self.cluster.new_data(data_node.Settings(tcp_tls=self.settings.tcp_tls, extra=asker_keys or {}))
@@ -79,7 +79,7 @@ class Slow(Case):
     def test_the_limit_of_points_applies_as_on_a_bare_node(self):
         self.begin(1, {"coordinator": {"max-select-point": 100}})
         self.assertRaisesRegex(data_node.RequestError, INTERRUPTED, self.query, SLOW_COUNT)
-        self.owners[0].gateway.remove()
+        self.owners[0].restart_with_gateway(False)
         self.asker.kill()
         self.asker.start()
         self.assertRaisesRegex(data_node.RequestError, INTERRUPTED, self.query, SLOW_COUNT)
@@ -184,7 +184,7 @@ class Strings(Case):
         self.assertRaisesRegex(data_node.RequestError, "unsupported difference", self.query, difference.format("a"))
         self.assertEqual(self.query("SELECT difference(text::float) FROM a WHERE host = ''"), [])
 
-        self.owners[0].gateway.remove()
+        self.owners[0].restart_with_gateway(False)
         self.asker.kill()
         self.asker.start()
         self.assertEqual(len(self.query(elapsed.format("m"))), POINTS - 1)

@@ -1,8 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""No query reads a returned node through its gateway, and the cluster says which nodes have one."""
+"""No query reads a returned node through its gateway."""
 import concurrent.futures
-import re
 import time
 
 import operator_kit as kit
@@ -17,9 +16,6 @@ NO_DELIVERY = data_node.Settings(announce_interval="300ms", extra={
 
 
 class Case(volume_kit.VolumeCase):
-    def setUp(self):
-        self.assertTrue(scenario.GATEWAYS, "run this test with --gateways")
-
     def begin_with_returned_node(self, servers, before_return=lambda: None):
         """The first node has 10 of the database's 30 points, the second has all, and the third is no owner."""
         self.cluster = self.enterContext(kit.Cluster(servers))
@@ -129,7 +125,7 @@ class DownMembers(Case):
     def test_the_verdict_names_them_but_no_address_that_was_only_registered(self):
         cluster = self.enterContext(kit.Cluster(3))
         asker, node = cluster.begin(2)
-        asker.gateway.remove()
+        asker.restart_with_gateway(False)  # The test asks for its verdicts instead.
         leader, stranger = cluster.leader(), f"127.0.0.1:{pc.free_port()}"
         follower = next(server for server in cluster.nodes if server is not leader)
         cluster.write_command("CreateDataNode", HTTPAddr=stranger, TCPAddr=stranger)
@@ -147,54 +143,10 @@ class DownMembers(Case):
         node.kill()
         wait_named([follower.http], [node.tcp])
         self.assertEqual(cluster.leader().get_json("/read-verdict?down-only=true"), {
-            "id": "", "behind": [], "covered": [], "down-servers": [follower.http], "down-data-nodes": [node.tcp],
-            "guard": "0", "guarded": [], "recorded-damage": [], "recorded-deletes": 0})
-
-
-class Reports(Case):
-    def assert_reported(self, gated, status_line):
-        leader, addresses = self.cluster.leader(), {node.tcp for node in gated}
-
-        def in_metrics():
-            leader.get_json("/data-nodes?refresh=true")
-            text = pc.request(leader.http, "GET", "/metrics")[2].decode()
-            return set(re.findall(r'^almanac_data_node_gateway{.*"([\d.]+:\d+)".*} 1$', text, re.MULTILINE))
-        pc.wait_for(f"the metrics name {addresses}", lambda: in_metrics() == addresses, 70, 0.2)
-        shown = "".join(re.findall("Behind a gateway: .*", self.cluster.must("show", "-v")))
-        self.assertEqual(set(re.findall(r"[\d.]+:\d+", shown)), addresses)
-        pc.wait_for(f"the status says {status_line!r}", lambda: status_line == "".join(
-            re.findall(r"Gateways:? +(.*)", self.cluster.ctl("status").stdout)), 20, 0.2)
-
-    def test_all_some_or_no_nodes_have_a_gateway(self):
-        self.cluster = self.enterContext(kit.Cluster(1))
-        first, second = self.cluster.begin(2, copies=1)
-        stages = (((first, second), "on all data nodes"), ((first,), f"on all data nodes except {second.tcp}"),
-                  ((), ""))
-        for number, (gated, status_line) in enumerate(stages, 1):
-            for node in {first, second}.difference(gated):
-                node.gateway.remove()
-            for node in (first, second):
-                volume_kit.write_to_all(node, range(16 * number))
-            self.cluster.wait_for_count(DATABASE, 16 * number)
-            self.assert_reported(gated, status_line)
-            for words in ((), ("spread", "-force", "-dry-run")):
-                self.assertEqual("gateway.md#limits" in self.cluster.must("placement", *words), len(gated) == 2)
-
-    def test_a_plan_warns_of_empty_results_only_if_a_node_has_no_gateway(self):
-        self.cluster = self.enterContext(kit.Cluster(1))
-        (first,) = self.cluster.begin(1, copies=1)
-        self.cluster.fill(4)
-        (second,) = self.cluster.join_data(1, kit.QUICK)
-
-        def notes():
-            return " ".join(self.cluster.answer("rebalance", "-dry-run")["notes"])
-        self.assert_reported((first, second), "on all data nodes")
-        self.assertIn("split after this job, so the limits in docs/gateway.md#limits apply", notes())
-        self.assertNotIn("return nothing", notes())
-        second.gateway.remove()
-        self.assert_reported((first,), f"on all data nodes except {second.tcp}")
-        self.assertIn("split after this job, so some queries return nothing", notes())
+            "id": "", "behind": [], "covered": [], "changing": [], "down-servers": [follower.http],
+            "down-data-nodes": [node.tcp], "guard": "0", "guarded": [], "recorded-damage": [], "recorded-deletes": 0})
 
 
 if __name__ == "__main__":
+    scenario.isolate()  # DownMembers registers an invented address.
     scenario.main()

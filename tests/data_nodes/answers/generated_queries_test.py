@@ -78,13 +78,12 @@ class Healthy(Case):
             self.assertTrue(is_error(answer(node, "SELECT max(f::unsigned) FROM wide", DATABASE)))
         self.assertTrue(all(node.alive() for node in self.nodes))
 
+    def test_one_replica_and_a_control_on_bare_nodes(self):
+        self.check(gateway_kit.ONE_PLAIN)
         for node in self.nodes:
-            node.gateway.remove()
+            node.restart_with_gateway(False)
         self.use_up_dead_connections()
         pc.wait_for("a bare node gives a wrong answer", lambda: self.differences(self.nodes), 300)
-
-    def test_one_replica(self):
-        self.check(gateway_kit.ONE_PLAIN)
 
     def test_two_replicas(self):
         self.check(gateway_kit.TWO_PLAIN)

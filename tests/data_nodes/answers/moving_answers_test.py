@@ -1,13 +1,13 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Queries through every ready node stay right while a job changes the owners of a database that is kept together.
+"""Queries through every ready node stay right while a job changes the owners of a database.
 
 Real nodes are compared with a single node. The fake can only count, so the test also checks the owners themselves.
-Behind gateways, the database is spread.
 """
 import collections
 import concurrent.futures
 import contextlib
+import threading
 import time
 
 import answers_kit
@@ -17,7 +17,7 @@ import operator_kit as kit
 import scenario
 import volume_kit
 from job_kit import DATABASE, lines
-from scenario import DAY, START, pc
+from scenario import DAY, START, data_node, pc
 
 GROUPS = 8
 POINTS = 40
@@ -28,12 +28,9 @@ class Case(volume_kit.VolumeCase):
         """Four data nodes. The first two have the database."""
         self.cluster = self.enterContext(kit.Cluster(3, {"move-grace": "2s", **(keys or {})})).form()
         nodes = self.cluster.join_data(4, kit.QUICK)
-        self.cluster.must("placement", "together")
-        self.cluster.create_database(DATABASE, 2)
+        self.cluster.create_database(DATABASE)
         self.choose_homes(*nodes[:2])
-        single = self.enterContext(kit.Cluster(1))
-        single.begin(1, copies=1)
-        self.judge = answers_kit.Judge(self.cluster, single)
+        self.judge = answers_kit.Judge(self.cluster, self.enterContext(answers_kit.single_node()))
         self.write_groups(GROUPS)
         return nodes
 
@@ -56,8 +53,7 @@ class Case(volume_kit.VolumeCase):
         self.wait_for_metadata()
 
     def wait_for_metadata(self):
-        name = f"marker{time.monotonic_ns()}"
-        self.cluster.create_database(name, 1)
+        self.cluster.create_database(f"marker{time.monotonic_ns()}")
 
     def delete_points(self):
         for node in (self.judge.single.data[0], self.judge.members()[0]):
@@ -197,7 +193,7 @@ class Refills(Case):
         self.assertEqual(counts, sorted(counts), "an older group has joined before a newer one")
 
     def test_an_emptied_home(self):
-        first, second, *_ = self.begin_together({"auto-refill": "true"})
+        first, second, *_ = self.begin_together()
         disk_kit.restart(second, second.wipe)
         job = self.wait_for_job()
         self.cluster.must("jobs", "pause", str(job))
@@ -209,7 +205,7 @@ class Refills(Case):
         self.ask_to_the_end(job, (first, second))
 
 
-class BehindGateways(Case, gateway_kit.GatewayCase):
+class Spread(Case, gateway_kit.GatewayCase):
     def check_owners(self):
         self.assert_split()
 
@@ -261,9 +257,73 @@ class BehindGateways(Case, gateway_kit.GatewayCase):
         self.check_two_replicas(gateway_kit.TWO_TLS)
 
 
+class LastOwners(volume_kit.VolumeCase):
+    """A destination's gateway refuses a joining copy, and the asker then needs another owner for each shard of its
+    request. Here each request also has the shard that the source is about to give up, or has just given up."""
+
+    SHARDS = 24
+
+    def test_no_count_fails_when_the_source_leaves(self):
+        if not scenario.REAL:
+            self.skipTest("the fake counts no range of time")
+        (source,) = self.begin(1, {"move-grace": "2s"})
+        self.cluster.spread()
+        for day in range(self.SHARDS):
+            source.write(DATABASE, lines(range(POINTS), day))
+        destination, self.asker = self.add(), self.add()
+        self.cluster.let_the_leader_see()
+        self.asked, self.wrong = 0, []
+        self.move_all(source, destination)
+        self.move_all(destination, source)
+        refusals = {node.name: self.refusals(node) for node in self.cluster.data}
+        print(f"{len(self.wrong)} of {self.asked} counts were wrong; refusals: {refusals}", *self.wrong, sep="\n")
+        self.assertEqual(len(self.wrong), 0)
+        self.assertEqual([set(each) for each in refusals.values()], [{"behind"}, {"behind"}, set()])
+
+    def refusals(self, node):
+        return {name.split('"')[1]: int(count) for name, count in node.gateway.metrics().items()
+                if name.startswith("refusals_total") and count}
+
+    def move_all(self, source, destination):
+        """Each shard has a job of its own, so that the shards change their owners one after another."""
+        ending = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            asking = pool.submit(self.keep_counting, source, ending)
+            try:
+                jobs = []
+                for shard in sorted(self.cluster.shards(DATABASE)):
+                    jobs.append(self.start_move(source, destination, shard))
+                    time.sleep(0.2)
+                for job in jobs:
+                    self.assert_ends(job)
+            finally:
+                ending.set()
+            asking.result()
+
+    def keep_counting(self, source, ending):
+        """Omits the shards that have moved, because the destination refuses no request with one of those."""
+        while not ending.wait(0.01):
+            shards = sorted(self.cluster.shards(DATABASE).items())
+            first = next((day for day, (_, owners) in enumerate(shards) if source in owners), 0)
+            for node in (*self.cluster.data, *[self.asker] * 9):
+                self.count_from(first, node)
+
+    def count_from(self, day, node):
+        self.asked += 1
+        try:
+            rows = node.query(f"SELECT count(v) FROM m WHERE time >= {START + day * DAY}", DATABASE)
+            got = sum(row["count"] for row in rows)
+        except data_node.RequestError as error:
+            got = [f"{error}; {each.name} has refused {self.refusals(each)}"
+                   for each in self.cluster.data if each.tcp in str(error)] or error
+        if got != (self.SHARDS - day) * POINTS:
+            owners = [[each.name for each in owners] for _, owners in sorted(self.cluster.shards(DATABASE).items())]
+            self.wrong.append(f"{time.strftime('%X')} {node.name}, from day {day}, owners {owners[day:day + 3]}: {got}")
+
+
 class OldVolumes(Case):
     def test_heal_makes_the_database_whole(self):
-        first, second, third, _ = self.begin_together()
+        first, second, third, _ = self.begin_together(volume_kit.NO_REFILL)
         volume = self.swap(second, None)
         self.wait_readiness(second, "incomplete")
         self.assert_ends(self.start("heal"))

@@ -35,6 +35,7 @@ class Placement(unittest.TestCase):
     def test_jobs_gather_a_database_and_keep_it_together(self):
         with kit.Cluster(1) as cluster:
             cluster.begin(4)
+            cluster.spread()
             write_days(cluster, DATABASE, range(2))
             self.assertFalse(cluster.answer("placement", "together", "-if-new")["stored"])
             self.assertIn("would be together", cluster.must("placement", "together", "-dry-run"))
@@ -50,8 +51,8 @@ class Placement(unittest.TestCase):
 
             spare = next(node for node in cluster.data if node.tcp not in homes)
             shard = str(min(cluster.shards(DATABASE)))
-            self.assertIn("Note: database db is split after this job",
-                          cluster.must("move-shard", homes[0], spare.tcp, shard, "-dry-run"))
+            self.assertIn("Note: database db is split after this job, so the limits in docs/gateway.md#limits apply",
+                          " ".join(cluster.must("move-shard", homes[0], spare.tcp, shard, "-dry-run").split()))
             cluster.must("drain", homes[0], *TO_THE_END)
             drained = self.assert_together(cluster)
             self.assertEqual((homes[0] in drained, drained[1]), (False, homes[1]))
@@ -64,10 +65,7 @@ class Placement(unittest.TestCase):
 
     def test_a_plan_that_completes_the_work_of_an_active_job_predicts_no_split(self):
         with kit.Cluster(1) as cluster:
-            cluster.form()
-            cluster.must("placement", "together")
-            (source,) = cluster.join_data(1, QUICK)
-            cluster.create_database(DATABASE, copies=1)
+            source, _ = cluster.begin(2)
             write_days(cluster, DATABASE, range(2))
             (destination,) = cluster.join_data(1, QUICK)
             move = ("move-shard", source.tcp, destination.tcp)
@@ -79,6 +77,7 @@ class Placement(unittest.TestCase):
     def test_no_rebalance_is_advised_while_a_job_changes_the_owners(self):
         with kit.Cluster(1) as cluster:
             nodes = cluster.begin(4)
+            cluster.spread()
             write_days(cluster, DATABASE, [0])
             self.assertIn("run `rebalance`", cluster.must("placement", "together"))
             shard, owners = min(cluster.shards(DATABASE).items())
@@ -89,7 +88,7 @@ class Placement(unittest.TestCase):
             output = cluster.must("placement")
             self.assertIn("a job is changing the owners of database db", output)
             self.assertNotIn("rebalance", output)
-            self.assertIn("some queries on the split database db return nothing at random", " ".join(output.split()))
+            self.assertIn("docs/gateway.md#limits apply to the split database db", " ".join(output.split()))
 
     def test_rebalance_moves_whole_databases(self):
         with kit.Cluster(1) as cluster:
@@ -117,7 +116,7 @@ class Placement(unittest.TestCase):
     def test_mistakes_change_nothing(self):
         with kit.Cluster(1) as cluster:
             cluster.begin(1)
-            cluster.create_database("_internal", copies=1)
+            cluster.create_database("_internal")
             for status, text, *words in (
                     (2, "expected one of", "apart"), (2, "-on needs", "together", "-on", "1"),
                     (2, "must not be empty", "together", "-db", ""), (1, "does not exist", "together", "-db", "other"),
@@ -127,13 +126,14 @@ class Placement(unittest.TestCase):
                 done = cluster.ctl("placement", *words)
                 self.assertEqual(done.returncode, status, done.stderr)
                 self.assertIn(text, done.stderr)
-            self.assertEqual(cluster.leader().get_json("/placement")["default"], "spread")
+            self.assertEqual(cluster.leader().get_json("/placement")["default"], "together")
             self.assertEqual(cluster.ctl("placement", "default").returncode, 2, "it lacks -db")
             self.assertFalse(placement(cluster)["exception"])
 
     def test_a_restore_finds_room_or_splits_the_database(self):
         with kit.Cluster(1) as cluster:
             cluster.begin(3, copies=1)
+            cluster.must("min-replicas", "1")  # A restore follows the cluster's minimum.
             cluster.must("placement", "together")
             for day in range(4):
                 cluster.data[0].write(DATABASE, bulk(day)[:520])
@@ -162,7 +162,7 @@ class Placement(unittest.TestCase):
 
     def test_truncation_warns_of_a_group_with_points(self):
         with kit.Cluster(1) as cluster:
-            (first,) = cluster.begin(1, copies=1)
+            (first,) = cluster.begin(1)
             write_days(cluster, DATABASE, [0])
             self.assertEqual(cluster.ctl("truncate-shards").stderr, "")
             first.write(DATABASE, f"m v=1i {time.time_ns() + 3 * DAY}")

@@ -19,11 +19,11 @@ def select(name: str, condition: str = "") -> str:
 
 
 class Truncation(job_kit.JobCase):
-    def begin_with_queries(self) -> job_kit.Node:
+    def begin_with_queries(self, copies: int = 2) -> job_kit.Node:
         self.cluster = self.enterContext(operator_kit.Cluster(1)).form()
         self.settings = data_node.Settings(continuous_query_interval="100ms")
         node = self.add()
-        self.cluster.create_database(DATABASE, 1, shard_duration="5200w")
+        self.cluster.create_database(DATABASE, copies, shard_duration="5200w")
         for name, clause in CLAUSES.items():
             node.query(f"CREATE CONTINUOUS QUERY {name} ON {DATABASE} {clause} BEGIN {select(name)} END")
         return node
@@ -38,7 +38,8 @@ class Truncation(job_kit.JobCase):
         return " ".join((done.stdout + done.stderr).split())
 
     def test_only_a_cut_that_changes_owners_and_doubles_nothing_needs_no_force(self) -> None:
-        node = self.begin_with_queries()
+        node = self.begin_with_queries(copies=1)
+        self.cluster.spread()  # With one replica, a second node then changes the owners of the next group.
         self.assertEqual(self.cluster.ctl("truncate-shards").stderr, "", "no group is cut")
         self.cluster.create_database("other", 1, shard_duration="5200w")
         for database in (DATABASE, "other"):
@@ -60,7 +61,7 @@ class Truncation(job_kit.JobCase):
         self.assertEqual(self.cuts(), {DATABASE: True, "other": True})
 
     def test_a_new_duration_is_a_reason_to_cut(self) -> None:
-        (node,) = self.begin()
+        node, _ = self.begin(2)
         node.write(DATABASE, f"m v=1i {2 * job_kit.START + job_kit.DAY}")
         self.assertIn("No shard group needs", self.said())
         self.cluster.write_command("UpdateRetentionPolicy", Database=DATABASE, Name="rp",

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 almanac_scenario(access_test TIMEOUT 240 FAKE all REAL real)
 almanac_scenario(any_bytes_test TIMEOUT 120 FAKE quick REAL quick real)
+almanac_scenario(bare_nodes_test TIMEOUT 240 FAKE quick REAL quick real)
 almanac_scenario(events_test TIMEOUT 120 FAKE quick REAL quick real)
 almanac_scenario(events_api_test TIMEOUT 240 FAKE all REAL real)
 almanac_scenario(failover_test TIMEOUT 240 FAKE slow REAL slow real)

@@ -22,7 +22,7 @@ class WithDataNode(unittest.TestCase):
         (cls.node,) = cls.cluster.join_data(1, data_node.Settings(auth=True, meta_secret=kit.INTERNAL))
         cls.node.credentials = ("root", kit.PASSWORD)
         for database in ("one", "two"):
-            cls.cluster.create_database(database, copies=1)
+            cls.cluster.create_database(database)
             cls.node.write(database, data_node.points(4, START))
 
     def may(self, user, database):
@@ -93,7 +93,7 @@ class Access(WithDataNode):
                 seconds.append(time.monotonic() - began)
         print(f"from the request to its effect on the data node: at most {max(seconds) * 1000:.0f} ms", flush=True)
         self.api.must("role", "add-users", "writers", users=["member"])
-        self.cluster.create_database("later", copies=1)
+        self.cluster.create_database("later")
         self.assertEqual(self.may("member", "later"), "w")
 
     def test_grant_and_revoke_through_influxql(self):
@@ -124,7 +124,7 @@ class Access(WithDataNode):
             return [query["Name"] for database in self.cluster.metadata()["Databases"]
                     for query in database["ContinuousQueries"] if database["Name"] in ("public", "payroll")]
         for database in ("public", "payroll"):
-            self.cluster.create_database(database, copies=1)
+            self.cluster.create_database(database)
         create("earlier", "public", "payroll.rp.m")
         self.api.must("user", "create", "visitor", hash=kit.HASH, permissions={"public": ["ReadData"]})
         self.await_access("visitor", "public", "r")

@@ -23,7 +23,7 @@ NAME = {"$hex": b"caf\xe9".hex()}
 class AnyBytes(unittest.TestCase):
     def test_every_report_is_valid(self):
         with scenario.Cluster(size=1) as cluster:
-            cluster.form()
+            cluster.form().must("min-replicas", "1")  # Otherwise the second node would get the shard by itself.
             (server,), wire = cluster.nodes, harness.wire
 
             def execute(command, **body):

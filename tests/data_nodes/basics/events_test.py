@@ -53,7 +53,7 @@ class Events(EventsCase):
         data = cluster.new_data(data_node.Settings(auth=True, meta_secret=SECRET)).start()
         data.credentials = ANN
         self.assertEqual(cluster.ctl("add-data", data.tcp, bind=follower.http).returncode, 0)
-        cluster.create_database("db", copies=1)
+        cluster.create_database("db")
         data.write("db", data_node.points(3, scenario.START, scenario.DAY))
         data.query("DROP DATABASE db")
 

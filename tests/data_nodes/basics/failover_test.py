@@ -36,7 +36,7 @@ class Failover(unittest.TestCase):
     def test_no_continuous_query_runs_without_a_meta_server(self):
         with scenario.Cluster(size=1) as cluster:
             (node,) = cluster.form().join_data(1)
-            cluster.create_database("db", copies=1)
+            cluster.create_database("db")
             node.create_continuous_query("db")
             self.assertEqual(data_node.continuous_query_runners([node], 20), [node])
             cluster.nodes[0].kill()

@@ -31,7 +31,7 @@ class Failover(unittest.TestCase):
     def test_a_node_skips_a_server_in_no_cluster_and_one_that_is_still_joining(self):
         with scenario.Cluster(size=1) as cluster:
             (node,) = cluster.form().join_data(1)
-            cluster.create_database("db", copies=1)
+            cluster.create_database("db")
             empty, learner = cluster.add_node("empty").start(), cluster.add_node("learner").start()
             members = [{"raft_id": 1, "http": cluster.nodes[0].http, "raft": cluster.nodes[0].raft},
                        {"raft_id": 9, "http": learner.http, "raft": learner.raft}]

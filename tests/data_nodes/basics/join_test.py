@@ -84,7 +84,7 @@ class Join(unittest.TestCase):
         adding.result()
         self.assertFalse(told_early)
         self.assertIn(cluster.nodes[0].http, node.saved_meta_servers())
-        cluster.create_database("db", copies=1)
+        cluster.create_database("db")
         node.write("db", scenario.data_node.points(8, scenario.START))
         self.assertEqual(node.count("db"), 8)
 

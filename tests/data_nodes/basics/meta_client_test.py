@@ -36,6 +36,8 @@ class Servers(contextlib.ExitStack):
 
         class Handler(harness.Answering):
             def do_GET(self):
+                if self.path.startswith("/read-verdict"):  # That is the gateway.
+                    return self.answer(503)
                 request = Request(self)
                 servers.requests.append(request)
                 (servers.leases if self.path.startswith("/lease") else servers.polls).put(request)

@@ -84,7 +84,7 @@ class Mistakes(unittest.TestCase):
     def test_a_known_host_with_its_http_port_gets_the_registered_address(self):
         with scenario.Cluster(size=1) as cluster:
             first, second = cluster.form().join_data(2)
-            cluster.create_database("db", copies=2)
+            cluster.create_database("db")
             first.write("db", data_node.points(8, scenario.START), consistency="all")
             (shard,) = (str(shard["id"]) for shard in json.loads(cluster.must("-o", "json", "show-shards")))
             for words in (["remove-data", first.http], ["remove-data", "-force", first.http],
@@ -105,7 +105,7 @@ class Mistakes(unittest.TestCase):
             planned = cluster.ctl("-k", "add-data", "-dry-run", secure.tcp)
             self.assertEqual(planned.returncode, 1)
             self.assertIn(f"{secure.tcp} uses TLS, unlike data node {plain.tcp}", planned.stdout)
-            cluster.create_database("db", copies=1)
+            cluster.create_database("db", copies=1)  # Otherwise the leader would begin the copy itself.
             plain.write("db", data_node.points(8, scenario.START))
             (shard,) = json.loads(cluster.must("-o", "json", "show-shards"))
             # As if the node had turned on TLS after it joined.
@@ -117,7 +117,7 @@ class Mistakes(unittest.TestCase):
     def test_a_dead_node_is_unreachable_and_its_removal_is_reported(self):
         with scenario.Cluster(size=1) as cluster:
             alive, dead = cluster.form().join_data(2)
-            cluster.create_database("db", copies=2)
+            cluster.create_database("db")
             alive.write("db", data_node.points(8, scenario.START), consistency="all")
             dead.kill()
             shown = cluster.must("show-shards", "-v")

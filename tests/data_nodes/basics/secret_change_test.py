@@ -46,7 +46,7 @@ class SecretChange(unittest.TestCase):
         settings = {**kit.SETTINGS, "gossip-frequency": "250ms"}
         self.cluster = self.enterContext(kit.formed(scenario.Cluster(settings=settings)))
         self.cluster.join_data(2, data_node.Settings(meta_secret=OLD, quick_handoff=True))
-        self.cluster.create_database("db", copies=2)
+        self.cluster.create_database("db")
         self.clients = [Client(node, label) for label, node in enumerate(self.cluster.data)]
         for client in self.clients:
             client.start()

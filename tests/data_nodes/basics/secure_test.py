@@ -24,9 +24,9 @@ class Secure(unittest.TestCase):
                 server = cluster.nodes[0].start(wait=False)
                 pc.wait_for("the server listens", lambda: pc.request(server.http, "GET", "/ping"))
                 cluster.add_meta(server)
-                first, _ = cluster.join_data(
-                    2, data_node.Settings(meta_tls=True, meta_secret=SECRET, tcp_tls=(certificate, key)))
-            cluster.create_database("db", copies=1)
+                first, *_ = cluster.join_data(  # One of them owns nothing, and reads over TLS.
+                    3, data_node.Settings(meta_tls=True, meta_secret=SECRET, tcp_tls=(certificate, key)))
+            cluster.create_database("db")
             first.write("db", data_node.points(8, START), consistency="all")
             cluster.wait_for_count("db", 8)
 
@@ -36,8 +36,8 @@ class Secure(unittest.TestCase):
             cluster.nodes[0].settings = {"https-ca-certificate": certificate, "data-use-tls": True}
             cluster.form()
             node = cluster.new_data(data_node.Settings(tcp_tls=(certificate, key))).start()
-            node.pause()
-            resume = threading.Timer(1.5, node.resume)
+            node.gateway.pause()  # It makes the node's handshakes.
+            resume = threading.Timer(1.5, node.gateway.resume)
             resume.start()
             try:
                 cluster.must("add-data", node.tcp)

@@ -7,6 +7,12 @@ import scenario
 from scenario import DAY, START, data_node, pc
 
 
+def create_divided(cluster, name):
+    """Each node gets a part of the database's series."""
+    cluster.create_database(name, copies=1)
+    cluster.must("placement", "spread", "-db", name)
+
+
 class WriteAndQuery(unittest.TestCase):
     def refused(self, call, *args, **options):
         with self.assertRaises(data_node.RequestError) as caught:
@@ -16,8 +22,9 @@ class WriteAndQuery(unittest.TestCase):
     def test_points_are_counted_through_every_node(self):
         with scenario.Cluster(size=1) as cluster:
             first, second = cluster.form().join_data(2)
-            for database, copies in (("one", 1), ("two", 2)):
-                cluster.create_database(database, copies)
+            cluster.create_database("two")
+            create_divided(cluster, "one")
+            for database in ("one", "two"):
                 self.assertEqual(first.count(database), 0)
                 first.write(database, data_node.points(48, START, DAY // 16), consistency="all")
                 cluster.wait_for_count(database, 48)
@@ -35,8 +42,8 @@ class WriteAndQuery(unittest.TestCase):
     def test_consistency_levels_with_an_owner_down(self):
         with scenario.Cluster(size=1) as cluster:
             first, second = cluster.form().join_data(2)
-            cluster.create_database("one", copies=1)
-            cluster.create_database("two", copies=2)
+            create_divided(cluster, "one")
+            cluster.create_database("two")
             second.kill()
             for at, level in enumerate(("any", "one")):
                 first.write("two", f"m v=1 {START + at}", consistency=level)
@@ -52,7 +59,7 @@ class WriteAndQuery(unittest.TestCase):
     def test_a_series_lives_in_the_shard_that_its_hash_selects(self):
         with scenario.Cluster(size=1) as cluster:
             nodes = cluster.form().join_data(2)
-            cluster.create_database("db", copies=1)
+            create_divided(cluster, "db")
             nodes[0].write("db", [f"m,s=0 v=1 {START}", f"m,s=2 v=1 {START}", f"m,s=1 v=1 {START}"])
             state = scenario.harness.state_of(cluster.nodes[0])
             (group,) = state["Databases"][0]["RetentionPolicies"][0]["ShardGroups"]
@@ -94,7 +101,7 @@ class WriteAndQuery(unittest.TestCase):
             node.query("CREATE USER root WITH PASSWORD 'top secret' WITH ALL PRIVILEGES")
             self.assertEqual(self.refused(node.databases), (401, "unable to parse authentication credentials"))
             node.credentials, reader = ("root", "top secret"), ("reader", "word")
-            cluster.create_database("db", copies=1)
+            cluster.create_database("db")
             node.write("db", data_node.points(3, START))
             node.query("CREATE USER reader WITH PASSWORD 'word'")
             self.assertEqual(self.refused(node.count, "db", credentials=reader)[0], 403)

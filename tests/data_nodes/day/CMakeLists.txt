@@ -2,4 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 almanac_scenario(gap_soak_test TIMEOUT 3600 REAL release)
 # It is also skipped without ALMANAC_REFERENCE_META.
-almanac_scenario(healthy_day_test TIMEOUT 2400 REAL release)
+almanac_scenario(healthy_day_test TIMEOUT 2400 REAL all)
+math(EXPR first "${ALMANAC_SAMPLE_SEED} / 100 % 2 * 2")
+math(EXPR second "${first} + 1")
+almanac_sample(real_nodes_healthy_day_test TIER release ENVIRONMENT "ALMANAC_DAYS=${first} ${second}")

@@ -43,6 +43,9 @@ class Cluster(scenario.Cluster):
     def register(self, node: Node) -> None:
         raise NotImplementedError
 
+    def create_spread_database(self, name: str) -> None:
+        raise NotImplementedError
+
     def grow(self) -> Node:
         values = {**_DEFAULTS, **self.values, "http.bind-socket": os.path.join(self.root, f"{len(self.data)}.sock")}
         extra = day_settings.sections(values, len(self.data))
@@ -79,6 +82,10 @@ class Almanac(Cluster):
     def register(self, node: Node) -> None:
         self.must("add-data", node.tcp)
 
+    def create_spread_database(self, name: str) -> None:
+        self.create_database(name)
+        self.must("placement", "spread", "-db", name)
+
 
 class Reference(Cluster):
     """Bare nodes under the reference's meta server. No program of Almanac takes part."""
@@ -100,3 +107,6 @@ class Reference(Cluster):
         status, _, body = pc.request(self.nodes[0].http, "POST", "/add-data", "addr=" + node.tcp,
                                      {"Content-Type": "application/x-www-form-urlencoded"}, PATIENCE)
         assert status == 200, (status, body)
+
+    def create_spread_database(self, name: str) -> None:
+        self.create_database(name)

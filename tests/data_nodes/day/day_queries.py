@@ -57,7 +57,6 @@ def target(statement: str, database: str = "db", **options: str) -> str:
 
 
 def fill(cluster: Cluster, database: str) -> None:
-    cluster.create_database(database)
     lines = [f'net,host=h{host},region=r{host % 3} bytes={1000 + step * 50 + host}i,load={host + step / 4},'
              f'state="s{step}",up={(host + step) % 2 == 0} {START + step * DAY // 2 + host}'
              for host in range(answers_kit.HOSTS) for step in range(4)]

@@ -120,4 +120,5 @@ class Soak(gap_kit.GapCase):
 
 
 if __name__ == "__main__":
+    scenario.isolate()
     scenario.main()

@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Whatever works on bare nodes under the reference's meta server works on Almanac with gateways, without a warning.
+"""Whatever works on bare nodes under the reference's meta server works on Almanac, without a warning.
 
 Both clusters live the same healthy day at the same time, with settings drawn from a seed.
 
@@ -33,10 +33,12 @@ SECONDS = 60 * float(os.environ.get("ALMANAC_MINUTES", "0"))
 def prepare(cluster):
     cluster.form()
     owners = {cluster.grow(), cluster.grow()}
+    cluster.create_database("db")
     day_queries.fill(cluster, "db")
     day_queries.fill_large(cluster)
     day_slow_queries.fill(cluster)
     cluster.grow()
+    cluster.create_spread_database("split")
     day_queries.fill(cluster, "split")
     assert [set(each) for each in cluster.shards("db").values()] == [owners] * 2
     assert len({frozenset(each) for each in cluster.shards("split").values()}) > 1
@@ -75,7 +77,7 @@ def watch(cluster, day):
 def false_complaints(values, complaints):
     """The true ones are required."""
     true = {"databases-split", "too-few-servers"}
-    if scenario.GATEWAYS and values.get("coordinator.pool-max-idle-time") == "10m":
+    if values.get("coordinator.pool-max-idle-time") == "10m":
         true.add("pool-idle-time")
     # The statistics need a password, which the leader sends only over HTTPS if the TCP port uses TLS.
     if {"http.pprof-auth-enabled", "coordinator.https-enabled"} <= set(values) and "http.https-enabled" not in values:
@@ -101,7 +103,7 @@ class HealthyDay(unittest.TestCase):
             self.assertEqual([each for each in row if each not in drawn], [])
 
     def test_almanac_is_never_worse(self):
-        self.assertTrue(scenario.REAL and scenario.GATEWAYS, "it needs --nodes real and --gateways")
+        self.assertTrue(scenario.REAL, "it needs --nodes real")
         for seed in map(int, os.environ.get("ALMANAC_DAYS", "").split() or SEEDS):
             with self.subTest(ALMANAC_DAYS=seed):
                 self.check(seed)

@@ -2,9 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the answers of a cluster with those of a separate cluster of one node, which gets the same points."""
 import collections
+import contextlib
 import json
 import math
 import urllib.parse
+from collections.abc import Iterator
 from typing import Any
 
 import operator_kit as kit
@@ -26,7 +28,7 @@ SELECTIVE = (
     "SELECT count(v) FROM {newest}",
     "SELECT max(total) FROM (SELECT sum(bytes) AS total FROM net WHERE host = 'h6' GROUP BY region)",
 )
-#: `FROM a, b` where `a` has no match is left out: it is wrong through a node that owns no shard, with any placement.
+#: `FROM a, b` where `a` has no match is left out: a bare node that owns no shard gets it wrong, with any placement.
 SHAPES = (
     *SELECTIVE,
     "SELECT * FROM net WHERE host = 'h7'",
@@ -70,6 +72,15 @@ def are_same(left: Any, right: Any, relative: float, absolute: float = 0) -> boo
     if {type(left), type(right)} in ({float}, {float, int}):
         return math.isclose(left, right, rel_tol=relative, abs_tol=absolute)
     return type(left) is type(right) and bool(left == right)
+
+
+@contextlib.contextmanager
+def single_node(index: str = "inmem") -> Iterator[kit.Cluster]:
+    """The node is bare, so that no gateway has a part in the right answers."""
+    with kit.Cluster(1) as single:
+        single.uses_gateways = False
+        single.begin(1, settings=data_node.Settings(index=index))
+        yield single
 
 
 class Judge:

@@ -28,7 +28,7 @@ def set_meta_servers(node: data_node.DataNode, addresses: Iterable[str]) -> None
 
 def prepare(cluster: scenario.Cluster) -> None:
     """Creates the database "db" with a continuous query, and waits until the query runs."""
-    cluster.create_database("db", copies=len(cluster.data))
+    cluster.create_database("db", copies=max(len(cluster.data), 2))
     cluster.data[0].create_continuous_query("db")
     await_queries(cluster.data, time.monotonic(), QUERIES_AGAIN, "at the start")
 

@@ -1,10 +1,9 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""A spread database on four real nodes behind gateways, and a bare single node that judges its answers."""
+"""A database on four real nodes, and a bare single node that judges its answers."""
 import dataclasses
 
 import answers_kit
-import operator_kit as kit
 import scenario
 import tls_kit
 import volume_kit
@@ -29,18 +28,22 @@ SLOW_HANDOFF = {"hinted-handoff": {"retry-interval": "4s", "retry-max-interval":
 class GatewayCase(tls_kit.TlsCase, volume_kit.VolumeCase):
     sections: data_node.Sections = SLOW_HANDOFF
 
-    def begin_spread(self, layout: Layout, servers: int = 1) -> list[Node]:
+    def begin_judged(self, layout: Layout, servers: int = 1) -> list[Node]:
         if not scenario.REAL:
             self.skipTest("it needs --nodes real")
         self.layout = layout
         self.form(data_node.Settings(announce_interval="300ms", index=layout.index, extra=self.sections),
                   volume_kit.REFILLING, servers, layout.uses_tls)
-        nodes = self.cluster.spread().join_data(4, self.settings)
+        nodes = self.cluster.join_data(4, self.settings)
+        if layout.replicas == 1:
+            self.cluster.must("min-replicas", "1")  # A restore follows the cluster's minimum.
         self.cluster.create_database(DATABASE, layout.replicas)
-        single = self.enterContext(kit.Cluster(1))
-        single.uses_gateways = False
-        single.begin(1, 1, data_node.Settings(index=layout.index))
-        self.judge = answers_kit.Judge(self.cluster, single)
+        self.judge = answers_kit.Judge(self.cluster, self.enterContext(answers_kit.single_node(layout.index)))
+        return nodes
+
+    def begin_spread(self, layout: Layout, servers: int = 1) -> list[Node]:
+        nodes = self.begin_judged(layout, servers)
+        self.cluster.spread()
         return nodes
 
     def assert_split(self) -> None:

@@ -26,6 +26,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--minutes", type=float, default=9,
                         help="start no round after this long, except the required ones (default: %(default)s)")
+    parser.add_argument("--drawn", type=int, default=0, metavar="N", help="also require the first N drawn rounds")
     parser.add_argument("--index", choices=cases.INDEXES, help="the data nodes' index type (default: both)")
     parser.add_argument("--workers", type=int, default=3, help="rounds that run at once (default: %(default)s)")
     parser.add_argument("--rounds", type=int, nargs="+", metavar="N", help="run only these rounds of the seed")
@@ -34,15 +35,16 @@ def parse_options() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def round_numbers(minutes: float) -> Iterator[int]:
+def round_numbers(minutes: float, required: int) -> Iterator[int]:
     deadline = time.monotonic() + 60 * minutes
-    return itertools.takewhile(lambda number: number < len(REQUIRED) or time.monotonic() < deadline, itertools.count())
+    return itertools.takewhile(lambda number: number < required or time.monotonic() < deadline, itertools.count())
 
 
 def main() -> None:
     options = parse_options()
     harness.BIN, harness.SEED = os.path.abspath(options.bin), options.seed
     scenario.use_real_nodes()
+    scenario.isolate()
     if reason := injector.why_unavailable():
         print(f"skipped: {reason}")
         sys.exit(scenario.SKIPPED)
@@ -58,7 +60,7 @@ def main() -> None:
         report.add(rounds.Round(0, str(case.plan), outcomes, seconds=time.monotonic() - began))
         sys.exit(0 if report.finish(needs_faults=bool(case.fault)) else 1)
     print(f"seed {options.seed}", flush=True)
-    numbers = iter(options.rounds) if options.rounds else round_numbers(options.minutes)
+    numbers = iter(options.rounds) if options.rounds else round_numbers(options.minutes, len(REQUIRED) + options.drawn)
     indexes = (options.index,) if options.index else cases.INDEXES
     for played in rounds.play_all(options.seed, numbers, indexes, not options.no_faults, options.workers):
         report.add(played)

@@ -25,7 +25,6 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--bin", required=True, help="the directory of influxd-meta and influxd-ctl")
     parser.add_argument("--programs", nargs="+", help="what they are again, for ctest's listing; not used")
     parser.add_argument("--nodes", choices=("fake", "real"), default="fake")
-    parser.add_argument("--gateways", action="store_true", help="put a gateway in front of each data node")
     parser.add_argument("--cell", nargs="+", default=["*"], metavar="NAME",
                         help="only these cells, as COMMAND/CONDITION/ROLE; * stands for any text")
     parser.add_argument("--half", type=int, choices=(1, 2), help="only every second cell, starting with this one")
@@ -91,9 +90,6 @@ def main() -> None:
         sys.exit(f"no cell is named {unknown[0]}; --list prints the names")
     chosen = {name for pattern in options.cell for name in fnmatch.filter(cells.CELLS, pattern)}
     names = [name for name in sorted(chosen) if not options.quick or cells.CELLS[name].is_quick]
-    if options.gateways:
-        # A gateway reports the free space, so the plan refuses the copy that would meet the full disk.
-        names = [name for name in names if cells.CELLS[name].condition.name != "full"]
     if options.half:
         names = names[options.half - 1::2]
     if options.list:
@@ -102,8 +98,6 @@ def main() -> None:
         sys.exit("\n".join(sorted(gaps)))
     if options.nodes == "real":
         scenario.use_real_nodes()
-    if options.gateways:
-        scenario.use_gateways()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     print(f"seed {options.seed}", flush=True)
     workers = options.workers or (3 if scenario.REAL else 12) * len(os.sched_getaffinity(0))
@@ -114,7 +108,7 @@ def main() -> None:
           f"and {len(results['FAILED'])} failed, in {(time.monotonic() - began) / 60:.1f} minutes")
     for outcome in results["FAILED"]:
         print(f"repeat: tests/data_nodes/run matrix_test --bin {options.bin} --nodes {options.nodes} "
-              f"--index {outcome.index} --cell {outcome.name}{' --gateways' * options.gateways}")
+              f"--index {outcome.index} --cell {outcome.name}")
     sys.exit(1 if results["FAILED"] or not results["ok"] + results["known"] else 0)
 
 

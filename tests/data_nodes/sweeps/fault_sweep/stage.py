@@ -12,8 +12,9 @@ from collections.abc import Sequence
 from typing import Any
 
 import operator_kit
+import scenario
 import status_kit
-from scenario import data_node, pc
+from scenario import data_node, gated_node, pc, redirected_gateway
 
 from fault_sweep.cases import Case, Sites
 from fault_sweep.injector import Injector, Watch
@@ -32,6 +33,20 @@ RECORDING_SECONDS = 4
 def _hold_of(node: data_node.DataNode, subject: Subject) -> pathlib.Path:
     """The node does not compact the copy while this file exists."""
     return pathlib.Path(node.data_dir, subject.database, "rp", str(subject.shard), "do_not_compact")
+
+
+class _InjectedNode(data_node.DataNode):
+    """A process can have only one seccomp listener, so its gateway needs a redirect instead of `rebind`."""
+
+    pool_idle_time = gated_node.GatedNode.pool_idle_time
+
+    def __init__(self, root: str, settings: data_node.Settings) -> None:
+        super().__init__(scenario.REAL, root, settings)
+        self.injector = Injector(root)
+        self.gateway = redirected_gateway.RedirectedGateway(scenario.harness.BIN, self)
+
+    def _launcher(self) -> list[str]:
+        return list(self.injector.prefix)
 
 
 class Stage(contextlib.ExitStack):
@@ -72,10 +87,15 @@ class Stage(contextlib.ExitStack):
             time.sleep(RECORDING_SECONDS)
 
     def _join(self, role: str) -> None:
-        node = self.nodes[role] = self.cluster.new_data()
-        injector = self.injectors[role] = self.enter_context(Injector(node.root))
+        node = self.nodes[role] = _InjectedNode(os.path.join(self.cluster.root, role),
+                                                dataclasses.replace(operator_kit.QUICK, index=self.plan.index))
+        self.cluster.data.append(node)
+        self.cluster.gateways.append(node.gateway)
+        self.injectors[role] = self.enter_context(node.injector)
+        self.callback(node.gateway.remove)
         self.callback(node.kill)
-        node.settings = dataclasses.replace(operator_kit.QUICK, index=self.plan.index, prefix=injector.prefix)
+        node.write_config()
+        node.gateway.start()
         self.cluster.must("add-data", node.start().tcp)
 
     def members(self) -> list[data_node.DataNode]:

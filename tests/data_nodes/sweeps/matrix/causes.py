@@ -12,7 +12,6 @@ from typing import Any
 
 import disk_kit
 import volume_kit
-from gated_node import GatedNode
 from job_kit import Node, bulk
 from scenario import DAY, pc
 
@@ -98,8 +97,7 @@ def hang(world: World, node: Node) -> None:
     """An upload that never ends blocks the node's listing. It avoids the gateway, which would end it."""
     world.harm(node, misleads=True)
     world.stuck.add(node)
-    address = node.gateway.to_node if isinstance(node, GatedNode) else node.tcp
-    upload = node.upload(min(world.cluster.shards(world.database_of(node))), address)
+    upload = node.upload(min(world.cluster.shards(world.database_of(node))), node.gateway.to_node)
     connection = upload.__enter__()
     world.endings.append(lambda: (upload, world.restart(node), connection.close()))
     _wait_state(world, node, "hung")
@@ -111,9 +109,9 @@ def detach(world: World, node: Node) -> None:
     world.wait_reason("data-node-detached")
 
 
-def _replace_files(world: World, node: Node, replace: Callable[[], object]) -> None:
+def _replace_files(world: World, node: Node, replace: Callable[[], object], misleads: bool = True) -> None:
     """Restarts the node without its points. It takes a write before the leader can have noticed."""
-    world.harm(node, misleads=True)
+    world.harm(node, misleads)
     book = _book(world, node)
     world.stop(node)
     replace()
@@ -129,7 +127,7 @@ def _write_through(world: World, node: Node, age: int = 0) -> None:
 
 
 def empty(world: World, node: Node) -> None:
-    _replace_files(world, node, lambda: volume_kit.mount(node, None))
+    _replace_files(world, node, lambda: volume_kit.mount(node, None), misleads=False)
 
 
 def _wait_disk(world: World, node: Node, kind: str) -> None:
@@ -149,6 +147,11 @@ def new_disk(world: World, node: Node) -> None:
 
 def _job_ids(status: dict[str, Any]) -> set[int]:
     return {job["id"] for job in status["jobs"]}
+
+
+def _current_job_ids(world: World) -> set[int]:
+    """The leader calls no node for this."""
+    return _job_ids(world.cluster.leader().get_json("/cluster-status?refresh=false"))
 
 
 def refill(world: World, node: Node) -> None:
@@ -284,14 +287,17 @@ def fail_writes(world: World, node: Node) -> None:
 
 
 def mark_full(world: World, node: Node) -> None:
-    """A copy meets a disk that has room for the clients' points only."""
+    """During a copy, the disk is left with room for the clients' points only. Any earlier, the plan would refuse."""
     giver = _peer(world, node)
     world.cluster.create_database("bulk", 1)
     world.must(f"placement together -db bulk -on {giver.tcp}")
     giver.write("bulk", bulk())
     world.harm(node)
+    earlier = _job_ids(world.status())
+    tool = world.launch(f"copy-shard {giver.tcp} {node.tcp} {min(world.cluster.shards('bulk'))}")
+    pc.wait_for("the copy begins", lambda: _current_job_ids(world) - earlier or tool.poll() is not None, PATIENCE, 0.1)
     disk_kit.leave_free(node, 700_000)
-    world.run(f"copy-shard {giver.tcp} {node.tcp} {min(world.cluster.shards('bulk'))}")
+    world.finish(tool)
     world.wait_reason("data-node-full")
     disk_kit.free(node)
     giver.query("DROP DATABASE bulk")
@@ -337,7 +343,7 @@ def during_move(world: World, node: Node) -> None:
     shard, taker = sorted(world.cluster.shards(name))[1], world.bystander if name == MAIN else world.owner
     earlier = _job_ids(world.status())
     _must_succeed(world, f"move-shard {node.tcp} {taker.tcp} {shard} -y -wait {PATIENCE}s",
-                  lambda: _job_ids(world.cluster.leader().get_json("/cluster-status?refresh=false")) - earlier)
+                  lambda: _current_job_ids(world) - earlier)
 
 
 def during_backup(world: World, node: Node) -> None:

@@ -60,12 +60,13 @@ class Clients:
 
     def _take_turn(self, node: Node, measurement: str, book: ledger.Ledger) -> None:
         world, began = self._world, self._world.disturbances
-        problem = self._write(node, book) or self._query(node, measurement, book)
+        unwritten = self._write(node, book)
+        problem = unwritten or self._query(node, measurement, book)
         if not problem or book.database in world.exposed or began % 2 == 1 or began != world.disturbances:
             return
-        # A real node finds a pooled connection dead only by using it. After a restart of another node, one write and
-        # one query may therefore fail, whatever the command does. They must succeed when they are repeated.
-        if node.program.is_real and self._repeats[node] < 2 * world.restarts:
+        # A real node finds a pooled connection dead only by using it. After a restart of another node, a write to
+        # each database may therefore fail, whatever the command does. It must succeed when it is repeated.
+        if unwritten and node.program.is_real and self._repeats[node] < 2 * world.restarts:
             self._repeats[node] += 1
             world.note(f"repeating, because {problem}")
             time.sleep(1)

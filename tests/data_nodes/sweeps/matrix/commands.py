@@ -34,7 +34,7 @@ class Command:
     #: Runs after exit status 0.
     then: Callable[[World], object] = lambda _: None
     copies: int = 2
-    rule: str = "spread"
+    rule: str = "together"
     #: The source is down before the command, and returns afterwards if it is still a member.
     has_dead_source: bool = False
     #: The command takes the source out of service.
@@ -227,10 +227,10 @@ COMMANDS = [
     Command("remove-data-force", ("remove-data -force {source}",), _OTHERS, _is_removed, has_dead_source=True,
             gives_up_points=True),
     Command("drain", _DRAIN, (SOURCE, OWNER, DESTINATION), _is_drained, withdraws_source=True),
-    Command("rebalance", _REBALANCE, (SOURCE, DESTINATION), _is_spread),
-    Command("rebalance-single", _REBALANCE, (SOURCE, DESTINATION), _is_spread, copies=1),
+    Command("rebalance", _REBALANCE, (SOURCE, DESTINATION), _is_spread, rule="spread"),
+    Command("rebalance-single", _REBALANCE, (SOURCE, DESTINATION), _is_spread, copies=1, rule="spread"),
     Command("rebalance-together", ("placement together -db main -on {owner},{destination}", *_REBALANCE), ROLES,
-            _is_gathered, rule="together"),
+            _is_gathered),
     Command("move-shard", _MOVE, ROLES, _is_moved),
     Command("move-shard-single", _MOVE, (SOURCE, DESTINATION), _is_moved, copies=1),
     Command("copy-shard", ("copy-shard {source} {destination} {shard}",), ROLES, _has_copy),
@@ -252,7 +252,7 @@ COMMANDS = [
     Command("restore-merge", ("restore -merge -y -db main -measurement saved {root}/saved",), _OTHERS,
             _has_saved_points(MAIN), _save_and_drop),
     Command("restore-merge-truncated", ("restore -merge -y -db main -measurement saved {root}/saved",), (OWNER,),
-            _has_saved_points_once, _save_and_truncate, rule="together"),
+            _has_saved_points_once, _save_and_truncate),
     Command("truncate-shards", ("truncate-shards -force -delay 1s",), (DESTINATION,), _is_truncated,
             then=lambda _: time.sleep(3)),
     Command("jobs-cancel", ("jobs cancel {job}",), (SOURCE, DESTINATION), _has_job_ended, _pause_move,

@@ -5,6 +5,7 @@ import dataclasses
 from collections.abc import Callable
 
 from job_kit import Node
+from volume_kit import NO_REFILL
 
 from matrix import causes
 from matrix.world import Setup, World
@@ -33,6 +34,8 @@ class Condition:
 
 _SLOW_HANDOFF = Setup(handoff={"retry-interval": "8s", "retry-max-interval": "8s", "purge-interval": "9s"})
 _VERIFYING = {"verify-interval": "36s"}
+#: A refill would end the condition before the command. `just-emptied` and `refilling` have the default.
+_UNREFILLED = Setup(shards=NO_REFILL)
 
 CONDITIONS = [
     Condition("healthy", lambda *_: None, is_healthy=True, has_roles=False, is_quick=True),
@@ -46,11 +49,10 @@ CONDITIONS = [
     Condition("hung", causes.hang, ("hung",)),
     Condition("detached", causes.detach, ("detached",)),
     Condition("just-emptied", causes.empty, ("disk-unknown",), is_fleeting=True),
-    Condition("new-disk", causes.new_disk, ("displaced", "other-disk"), is_quick=True),
-    Condition("old-disk", causes.old_disk, ("displaced", "old-disk")),
-    Condition("refilling", causes.refill, ("refilling",), Setup(shards={"auto-refill": "true"}), is_fleeting=True,
-              needs_replica=True),
-    Condition("missing", causes.lose_copies, ("missing",)),
+    Condition("new-disk", causes.new_disk, ("displaced", "other-disk"), _UNREFILLED, is_quick=True),
+    Condition("old-disk", causes.old_disk, ("displaced", "old-disk"), _UNREFILLED),
+    Condition("refilling", causes.refill, ("refilling",), is_fleeting=True, needs_replica=True),
+    Condition("missing", causes.lose_copies, ("missing",), _UNREFILLED),
     Condition("log-lost", causes.lose_logs, ("log-lost",), Setup(shards=_VERIFYING), needs_replica=True),
     Condition("incomplete", causes.lose_points, ("incomplete",), Setup(shards=_VERIFYING), needs_replica=True),
     Condition("unindexed", causes.lose_index, ("unindexed",), Setup(shards=_VERIFYING, index="tsi1"),
@@ -63,7 +65,7 @@ CONDITIONS = [
     Condition("queues-hidden", causes.hide_queues, ("queues-hidden",)),
     Condition("writes-failing", causes.fail_writes, ("writes-failing", "behind", "writes-missed"),
               Setup(has_small_disk=True)),
-    Condition("full", causes.mark_full, ("full",), Setup(has_small_disk=True)),
+    Condition("full", causes.mark_full, ("full",), Setup(shards={"merge-read-rate": "200000"}, has_small_disk=True)),
     Condition("draining", causes.drain, ("draining",)),
     Condition("maintenance", causes.maintain, ("maintenance",), is_quick=True),
     Condition("during-move", causes.during_move, needs_all=True),

@@ -22,11 +22,7 @@ Point = tuple[str, int]
 
 
 def count(node: Node, database: str, measurement: str, timeout: float = 12) -> int:
-    """Every value is 1. A real node can lose an integer result of a split database, so it is asked for a sum."""
-    if not node.program.is_real:
-        return node.count(database, measurement, timeout=timeout)
-    rows = node.query(f'SELECT sum(v) FROM "{measurement}"', database, timeout=timeout)
-    return int(rows[0]["sum"]) if rows else 0
+    return node.count(database, measurement, timeout=timeout)
 
 
 def points_in(values: Iterable[tuple[bytes, bytes, int]]) -> set[Point]:

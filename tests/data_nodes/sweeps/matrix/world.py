@@ -14,7 +14,6 @@ from typing import Any
 import disk_kit
 import operator_kit
 import scenario
-import status_kit
 from job_kit import Node
 from scenario import data_node, pc
 
@@ -108,7 +107,7 @@ class World:
             for node in homes:  # The deletion then leaves tombstones.
                 node.flush_shard(min(self.cluster.shards(name)))
             self.delete(name)
-        self.cluster.must("placement", rule, "-force", "-db", MAIN)
+        self.cluster.must("placement", rule, "-db", MAIN)
         self.shard = max(self.cluster.shards(MAIN))
         self.cluster.let_the_leader_see()
         self.wait_ok()
@@ -164,7 +163,7 @@ class World:
         return dict(self.cluster.leader().get_json(f"/jobs?id={number}"))
 
     def status(self) -> dict[str, Any]:
-        return status_kit.accepting_splits(self.cluster.leader().get_json("/cluster-status", timeout=30))
+        return dict(self.cluster.leader().get_json("/cluster-status", timeout=30))
 
     def wait_status(self, what: str, holds: Callable[[dict[str, Any]], object]) -> None:
         def is_reached() -> bool:
