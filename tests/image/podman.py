@@ -4,8 +4,6 @@
 
 A test calls `main()`. It builds the image while the package sources are reachable, and then restarts the test in
 network and mount namespaces without a route out. Each `Podman` has its own storage, apart from the user's images.
-
-With ALMANAC_IMAGE_FROM_SOURCE=1 the Containerfile compiles the programs itself, as it does by default.
 """
 import contextlib
 import fcntl
@@ -35,6 +33,8 @@ USER = 999
 RESTRICTED = ["--read-only", "--read-only-tmpfs=false", "--cap-drop=ALL", "--security-opt=no-new-privileges"]
 #: Podman's default limits exceed what a restricted sandbox may grant.
 LIMITS = ["--ulimit=nofile=4096:4096", "--ulimit=nproc=4096:4096"]
+BUILD = ["build", "--network=host", "--pull=never", "--layers=false", *LIMITS,
+         f"--file={harness.ROOT}/packaging/Containerfile", f"--tag={IMAGE}"]
 ENGINE = """[engine]
 runtime = "runc"
 cgroup_manager = "cgroupfs"
@@ -100,22 +100,21 @@ def with_image() -> Iterator[Podman]:
         yield podman
 
 
-def fingerprint(bin_dir: Path, is_from_source: bool) -> str:
+def fingerprint(bin_dir: Path) -> str:
     """Changes with the programs and the packaging."""
     source = Path(harness.ROOT)
     inputs = [bin_dir / "influxd-meta", bin_dir / "influxd-ctl", bin_dir / "influxd-gateway",
               source / "cmake/packages.cmake", source / "conf/influxd-meta.conf",
               *sorted((source / "packaging").rglob("*"))]
     stamps = [(str(path), path.stat().st_mtime_ns, path.stat().st_size) for path in inputs]
-    return hashlib.sha256(repr((stamps, is_from_source)).encode()).hexdigest()[:16]
+    return hashlib.sha256(repr(stamps).encode()).hexdigest()[:16]
 
 
 def build(bin_dir: Path) -> Path:
     """The image as an archive, which stays in the build directory until its inputs change."""
-    is_from_source = os.environ.get("ALMANAC_IMAGE_FROM_SOURCE") == "1"
     folder = bin_dir.parent / "image"
     folder.mkdir(exist_ok=True)
-    archive = folder / f"{fingerprint(bin_dir, is_from_source)}.tar"
+    archive = folder / f"{fingerprint(bin_dir)}.tar"
     with open(folder / "lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if archive.exists():
@@ -124,12 +123,9 @@ def build(bin_dir: Path) -> Path:
             outdated.unlink()
         with Podman() as podman:
             podman.call("import", "--quiet", scratch_root.base_archive(), BASE)
-            command = [*podman.command, "build", "--network=host", "--pull=never", "--layers=false", *LIMITS,
-                       f"--build-arg=BASE={BASE}", f"--file={harness.ROOT}/packaging/Containerfile", f"--tag={IMAGE}"]
-            if not is_from_source:
-                scratch_root.build_almanac(str(bin_dir), podman.folder / "packages", with_dependencies=True)
-                command.append(f"--build-context=packages={podman.folder}/packages")
-            scratch_root.run(*command, harness.ROOT, timeout=7200 if is_from_source else 600)
+            scratch_root.build_almanac(str(bin_dir), podman.folder / "packages", with_dependencies=True)
+            podman.call(*BUILD, f"--build-arg=BASE={BASE}", f"--build-context=packages={podman.folder}/packages",
+                        harness.ROOT)
             podman.call("save", "--quiet", "--output", f"{archive}.part", IMAGE)
         os.rename(f"{archive}.part", archive)
     return archive
