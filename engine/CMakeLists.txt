@@ -13,10 +13,10 @@ set(engine_inputs ${engine_sources} ${engine_manifest} ${CMAKE_CURRENT_SOURCE_DI
 set(engine_output ${ALMANAC_ENGINE_DIR})
 if(ALMANAC_STATIC_ROOT)
   set(engine_target ${CMAKE_SYSTEM_PROCESSOR}-unknown-linux-gnu)
-  # The static build takes Rust from Debian, for its standard library of another architecture, and that one is older.
-  set(engine_options --ignore-rust-version --target ${engine_target} --config "build.rustc='${ALMANAC_STATIC_ROOT}/rustc'")
+  set(engine_options --target ${engine_target})
   string(APPEND engine_output /${engine_target})
-  list(APPEND engine_inputs ${ALMANAC_STATIC_ROOT}/rustc)
+  # This file has the version of Rust that the SBOM names.
+  list(APPEND engine_inputs ${ALMANAC_STATIC_ROOT}/libraries.json)
 endif()
 
 # almanac_engine_library(NAME [cargo's arguments...]). Both libraries use one profile and one directory, so that cargo

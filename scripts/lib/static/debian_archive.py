@@ -65,15 +65,9 @@ class Archive:
     def _get(self, *arguments: str, cwd: Path | None = None) -> str:
         return output("apt-get", "-q", *self.options, *arguments, cwd=cwd)
 
-    def has(self, name: str) -> bool:
-        return "Packages" in output("apt-cache", *self.options, "madison", name)
-
     def newest(self, name: str) -> Package:
         """`name` may end in :ARCHITECTURE."""
         return Package.parse(output("apt-cache", *self.options, "show", "--no-all-versions", name))
-
-    def with_dependencies(self, name: str) -> list[str]:
-        return re.findall(r"^Inst (\S+)", self._get("install", "--simulate", "--no-install-recommends", name), re.M)
 
     def _download(self, name: str, *arguments: str) -> Path:
         folder, partial = self.folder / "downloads" / name.replace(":", "_"), self.folder / "downloads/partial"
