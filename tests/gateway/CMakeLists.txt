@@ -9,6 +9,7 @@ endfunction()
 
 almanac_gateway_test(sockets_test TIER quick TIMEOUT 180 PRESETS release asan tsan LABELS cluster concurrent)
 almanac_gateway_test(bounds_test TIER release TIMEOUT 600 LABELS cluster)
+almanac_gateway_test(rebind_test TIER quick TIMEOUT 120 LABELS cluster)
 almanac_gateway_test(leader_hint_test TIER quick TIMEOUT 180 LABELS cluster)
 almanac_gateway_test(down_watch_test TIER quick TIMEOUT 180 PRESETS release asan tsan LABELS cluster concurrent)
 

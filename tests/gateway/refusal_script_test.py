@@ -125,7 +125,8 @@ class OverIpv6(Script):
 
 
 if __name__ == "__main__":
-    if reason := redirected_gateway.enter_namespace() if os.access(OWN_GROUP, os.W_OK) else "cannot create a control group":
+    has_group = os.access(OWN_GROUP, os.W_OK)
+    if reason := redirected_gateway.enter_namespace() if has_group else "cannot create a control group":
         print("skipped: " + reason)
         sys.exit(77)
     unittest.main()
