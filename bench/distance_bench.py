@@ -165,6 +165,7 @@ def main() -> None:
     options = parser.parse_args()
     site_kit.enter_namespace()
     scenario.use_real_nodes()
+    scenario.Cluster.uses_gateways = False  # The figures are those of the leader's transfers alone.
     harness.BIN = os.path.abspath(options.bin)
     if options.only in (None, "move"):
         near, far = move(NEAR_MS), move(options.ms)

@@ -47,7 +47,7 @@ def measured(costs: Costs, name: str, server: pc.Node, relays: Sequence[wide_kit
 
 def with_nodes(count: int) -> Costs:
     costs: Costs = {}
-    with wide_kit.one_server(node_statistics="on").form() as cluster:
+    with wide_kit.one_server(node_statistics="on").form().spread() as cluster:
         server, (source,) = cluster.nodes[0], cluster.join_data(1, SETTINGS)
         cluster.create_database("db", 1)
         wide_kit.write_days(cluster, "db", MOVES)
@@ -72,7 +72,7 @@ def with_nodes(count: int) -> Costs:
 
 def with_shards(count: int) -> Costs:
     """The node's page gets the size and the delay of a real one, which takes 0.5 s for 3,000 shards."""
-    with wide_kit.one_server(node_statistics="on").form() as cluster:
+    with wide_kit.one_server(node_statistics="on").form().spread() as cluster:
         server, (node,) = cluster.nodes[0], cluster.join_data(1, SETTINGS)
         cluster.create_database("db", 1)
         wide_kit.write_days(cluster, "db", 1)
@@ -106,7 +106,7 @@ def with_shards(count: int) -> Costs:
 
 
 def verifying(shards: int) -> Costs:
-    with wide_kit.one_server(verify_interval="0s").form() as cluster:
+    with wide_kit.one_server(verify_interval="0s").form().spread() as cluster:
         nodes = cluster.join_data(12, SETTINGS)
         cluster.create_database("db", 2)
         wide_kit.write_days(cluster, "db", shards // 6)
@@ -133,6 +133,7 @@ def main() -> None:
     parser.add_argument("-bin", required=True, help=argparse.SUPPRESS)
     parser.add_argument("-only", choices=parts)
     options = parser.parse_args()
+    scenario.Cluster.uses_gateways = False  # The figures are those of the servers alone.
     wide_kit.use_programs(os.path.abspath(options.bin))
     for name, (measure, size) in parts.items():
         if options.only in (None, name):

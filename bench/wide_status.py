@@ -64,7 +64,7 @@ class PaddedPort(socketserver.ThreadingTCPServer):
 @contextlib.contextmanager
 def padded_cluster(copies: int) -> Iterator[tuple[pc.Node, PaddedPort]]:
     """Each shard has two owners. They have no files to compare, so verification is off."""
-    with wide_kit.one_server(verify_interval="0s").form() as cluster, contextlib.ExitStack() as stack:
+    with wide_kit.one_server(verify_interval="0s").form().spread() as cluster, contextlib.ExitStack() as stack:
         nodes = cluster.join_data(NODES, data_node.Settings(continuous_query_interval="1h"))
         cluster.create_database("db", 2, "1h")
         cluster.let_the_leader_see()

@@ -42,11 +42,12 @@ class Cluster(harness.Cluster):
     refills and repairs. A scenario asks for others with spread(), or with `copies=1` of create_database().
     """
 
+    #: Whether the data nodes that are created from now on get a gateway.
+    uses_gateways = True
+
     def __init__(self, size: int = 3, settings: Mapping[str, object] | None = None) -> None:
         super().__init__(size, settings)
         self.data: list[data_node.DataNode] = []
-        #: Whether the data nodes that are created from now on get a gateway.
-        self.uses_gateways = True
         self.gateways: list[gated_node.Gateway] = []
 
     def __exit__(self, kind: type[BaseException] | None, *rest: Any) -> None:
