@@ -119,12 +119,14 @@ class Operator:
         """Pastes the commands of the first cause that has any, until the status is OK and no job is left.
 
         Each command must succeed. A last resort runs only if it begins with one of `consents`, such as
-        "give-up-shards". The operator waits for jobs, and acts only on advice that two readings have shown.
+        "give-up-shards". The operator acts only on advice that two readings have shown, and waits for jobs, unless a
+        node is detached: its refill can end only after `add-data`.
         """
         deadline, earlier = time.monotonic() + pc.patiently(seconds), []
         while (found := self.status())["verdict"] != "ok" or found["jobs"]:
             assert time.monotonic() < deadline, "the advice has not ended the incident:\n" + self.screen()
-            commands = [] if found["jobs"] else _next_commands(found, consents)
+            waits = found["jobs"] and "data-node-detached" not in status_kit.codes(found)
+            commands = [] if waits else _next_commands(found, consents)
             if commands and commands == earlier:
                 self._paste_as_printed(commands)
                 commands = []
