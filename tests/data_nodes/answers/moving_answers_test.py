@@ -7,7 +7,6 @@ Real nodes are compared with a single node. The fake can only count, so the test
 import collections
 import concurrent.futures
 import contextlib
-import threading
 import time
 
 import answers_kit
@@ -16,7 +15,7 @@ import gateway_kit
 import operator_kit as kit
 import scenario
 import volume_kit
-from job_kit import DATABASE, lines
+from job_kit import DATABASE, SLOW, bulk, lines
 from scenario import DAY, START, data_node, pc
 
 GROUPS = 8
@@ -258,67 +257,58 @@ class Spread(Case, gateway_kit.GatewayCase):
 
 
 class LastOwners(volume_kit.VolumeCase):
-    """A destination's gateway refuses a joining copy, and the asker then needs another owner for each shard of its
-    request. Here each request also has the shard that the source is about to give up, or has just given up."""
+    """A gateway refuses a copy that is being filled, and its verdict is a moment older than the asker's metadata.
+    After a refusal, the asker needs another owner for each shard of its request. So one shard must join the
+    destination in the same moment in which another leaves the source, and a query must read both."""
 
     SHARDS = 24
 
     def test_no_count_fails_when_the_source_leaves(self):
         if not scenario.REAL:
             self.skipTest("the fake counts no range of time")
-        (source,) = self.begin(1, {"move-grace": "2s"})
+        (first,) = self.begin(1, {"move-grace": "2s", "concurrent-shards": "2", **SLOW})
         self.cluster.spread()
         for day in range(self.SHARDS):
-            source.write(DATABASE, lines(range(POINTS), day))
-        destination, self.asker = self.add(), self.add()
+            first.write(DATABASE, [*bulk(day)[:30], *(f"counted v=1i {START + day * DAY + n}" for n in range(POINTS))])
+        second, self.asker = self.add(), self.add()
         self.cluster.let_the_leader_see()
+        self.cluster.must("drain", self.asker.tcp, "-y")  # It gets no shard.
         self.asked, self.wrong = 0, []
-        self.move_all(source, destination)
-        self.move_all(destination, source)
+        for source, destination in ((first, second), (second, first)):
+            job, refused = self.start("drain", source.tcp), set()
+            while not self.job(job)["finished"]:
+                self.count_shards_of(source)
+                refused.add(destination.gateway.metrics()["shards_behind"])
+            self.assert_ends(job)
+            self.assertGreater(max(refused), 0, "no verdict has named a copy")
+            self.cluster.must("drain", "-cancel", source.tcp)
         refusals = {node.name: self.refusals(node) for node in self.cluster.data}
         print(f"{len(self.wrong)} of {self.asked} counts were wrong; refusals: {refusals}", *self.wrong, sep="\n")
         self.assertEqual(len(self.wrong), 0)
-        self.assertEqual([set(each) for each in refusals.values()], [{"behind"}, {"behind"}, set()])
 
     def refusals(self, node):
         return {name.split('"')[1]: int(count) for name, count in node.gateway.metrics().items()
                 if name.startswith("refusals_total") and count}
 
-    def move_all(self, source, destination):
-        """Each shard has a job of its own, so that the shards change their owners one after another."""
-        ending = threading.Event()
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            asking = pool.submit(self.keep_counting, source, ending)
-            try:
-                jobs = []
-                for shard in sorted(self.cluster.shards(DATABASE)):
-                    jobs.append(self.start_move(source, destination, shard))
-                    time.sleep(0.2)
-                for job in jobs:
-                    self.assert_ends(job)
-            finally:
-                ending.set()
-            asking.result()
+    def owners_by_day(self):
+        return [owners for _, owners in sorted(self.cluster.shards(DATABASE).items())]
 
-    def keep_counting(self, source, ending):
+    def count_shards_of(self, source):
         """Omits the shards that have moved, because the destination refuses no request with one of those."""
-        while not ending.wait(0.01):
-            shards = sorted(self.cluster.shards(DATABASE).items())
-            first = next((day for day, (_, owners) in enumerate(shards) if source in owners), 0)
-            for node in (*self.cluster.data, *[self.asker] * 9):
-                self.count_from(first, node)
-
-    def count_from(self, day, node):
-        self.asked += 1
-        try:
-            rows = node.query(f"SELECT count(v) FROM m WHERE time >= {START + day * DAY}", DATABASE)
-            got = sum(row["count"] for row in rows)
-        except data_node.RequestError as error:
-            got = [f"{error}; {each.name} has refused {self.refusals(each)}"
-                   for each in self.cluster.data if each.tcp in str(error)] or error
-        if got != (self.SHARDS - day) * POINTS:
-            owners = [[each.name for each in owners] for _, owners in sorted(self.cluster.shards(DATABASE).items())]
-            self.wrong.append(f"{time.strftime('%X')} {node.name}, from day {day}, owners {owners[day:day + 3]}: {got}")
+        days = [day for day, owners in enumerate(self.owners_by_day()) if source in owners] or range(self.SHARDS)
+        span = range(days[0], days[-1] + 1)
+        statement = (f"SELECT count(v) FROM counted WHERE time >= {START + span.start * DAY} "
+                     f"AND time < {START + span.stop * DAY}")
+        for node in (*self.cluster.data, *[self.asker] * 9):
+            self.asked += 1
+            try:
+                got = sum(row["count"] for row in node.query(statement, DATABASE))
+            except data_node.RequestError as error:
+                got = [error.message, *(f"{each.name} has refused {self.refusals(each)}"
+                                        for each in self.cluster.data if each.tcp in error.message)]
+            if got != len(span) * POINTS:
+                owners = ["+".join(owner.name for owner in each) for each in self.owners_by_day()[span.start:span.stop]]
+                self.wrong.append(f"{node.name}: {got}; the owners: {' '.join(owners)}")
 
 
 class OldVolumes(Case):

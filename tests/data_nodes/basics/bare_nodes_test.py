@@ -37,8 +37,8 @@ class BareNodes(job_kit.JobCase):
                 set(re.findall(ADDRESS, found["reasons"][0]["text"])) == {node.tcp for node in bare})
         found = wait_status(self.cluster, "one warning names the bare nodes", names_them)
         self.assertEqual(found["verdict"], "warning")
-        (reason,) = found["reasons"]
-        return reason
+        (cause,) = found["causes"]
+        return cause
 
     def assert_reported(self, gated):
         leader, addresses = self.cluster.leader(), {node.tcp for node in gated}
