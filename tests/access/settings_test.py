@@ -83,9 +83,9 @@ class Trial(unittest.TestCase):
 
     def test_has_the_examples_settings_and_listens_only_on_loopback(self):
         expected = {name: value for name, value in EXAMPLE.items() if name not in NOT_IN_THE_TRIAL}
-        self.assertEqual([settings(file) for file in self.folder.glob("data*/config")], [expected] * 2)
+        self.assertEqual([settings(file) for file in self.folder.glob("data*/config")], [expected] * 3)
         listeners = list(access.listeners(os.getpid()))
-        self.assertEqual({port for _, _, port in listeners}, {28084, 28086, 28088, 28089, 28091})
+        self.assertEqual({port for _, _, port in listeners}, {28084, 28086, 28087, 28088, 28089, 28091})
         self.assertEqual([address for _, address, _ in listeners if not address.is_loopback], [])
 
     def types_after_emptying(self, *nodes):
@@ -98,12 +98,12 @@ class Trial(unittest.TestCase):
 
     def test_an_emptied_node_gets_the_clusters_index_type(self):
         self.trial("stop")
-        self.assertEqual(self.types_after_emptying("data1", "data2"), ["tsi1", "tsi1"])
+        self.assertEqual(self.types_after_emptying("data1", "data2", "data3"), ["tsi1"] * 3)
         # As 0.11.0 wrote these files.
         for file in (self.folder / "almanac-trial.settings", *self.folder.glob("data*/config")):
             file.write_text(file.read_text().replace('index-version = "tsi1"\n', "").replace(" tsi1\n", "\n"))
-        self.assertEqual(self.types_after_emptying("data1"), ["inmem", "inmem"])
-        self.assertEqual(self.types_after_emptying("data1", "data2"), ["inmem", "inmem"])
+        self.assertEqual(self.types_after_emptying("data1"), ["inmem"] * 3)
+        self.assertEqual(self.types_after_emptying("data1", "data2", "data3"), ["inmem"] * 3)
 
 
 if __name__ == "__main__":

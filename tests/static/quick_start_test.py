@@ -23,12 +23,13 @@ class QuickStart(unittest.TestCase):
         run("chroot", root, "sh", "-ec", "apt-get -q update; apt-get -q install -y --no-install-recommends curl")
         (tarball,) = shell_blocks.ROOT.glob("build/dist/static/amd64/*.tar.gz")
         run("tar", "-C", root / "opt", "--strip-components=1", "-xf", tarball)
-        shutil.copy(node.path, root / "opt/bin/influxd")
+        shutil.copy(node.path, root / "influxd")
         enter = ["unshare", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh",
                  "unshare", "--mount-proc", f"--root={root}"]
         with shell_blocks.shell({}) as shell:
             outputs = shell.run(shell_blocks.extract((shell_blocks.ROOT / "README.md").read_text(), "Quick start"),
-                                {"PATH": "/opt/bin:/usr/sbin:/usr/bin", "HOME": "/root"}, prefix=enter)
+                                {"PATH": "/opt/bin:/usr/sbin:/usr/bin", "HOME": "/root"}, 300, enter)
+        self.assertEqual(outputs[0].count(" serving "), 3, outputs[0])
         self.assertIn('Z",0.5]]', "".join(outputs))
 
 
