@@ -3,22 +3,20 @@
 """The demo's act with data nodes (fake ones, see fake_data_node.py): they join and write, the leader dies and they go on,
 one is replaced and one leaves."""
 import http.client
-import os
 
 import process_cluster as pc
 import wire
 from data_node import RequestError, Settings
-from fake_data_node import FakeDataNode
+from demo_nodes import Nodes
 
 DAY = 86400 * 10**9
 HOSTS = "127.0.2."
 AT = 1_700_000_000 * 10**9
 
 
-def data_node(cluster, number):
+def data_node(nodes, number):
     host = "%s%d" % (HOSTS, number)   # of its own: machines tell nodes apart by that
-    return FakeDataNode(cluster.bin_dir, os.path.join(cluster.root, "data%d" % number),
-                        Settings(host=host, announce_interval="300ms")).start()
+    return nodes.start_fake(Settings(host=host, announce_interval="300ms"))
 
 
 def operate(cluster, story, *words):
@@ -94,11 +92,5 @@ def act(cluster, story, nodes):
 
 
 def tell(cluster, story):
-    nodes = []
-    try:
-        for number in range(1, 4):
-            nodes.append(data_node(cluster, number))
-        act(cluster, story, nodes)
-    finally:
-        for node in nodes:
-            node.kill()
+    with Nodes(cluster) as nodes:
+        act(cluster, story, [data_node(nodes, number) for number in range(1, 4)])

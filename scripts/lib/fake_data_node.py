@@ -25,6 +25,9 @@ class FakeDataNode(DataNode):
                  addresses: tuple[str, str] | None = None, flags: Sequence[str] = ()) -> None:
         """`flags` override the configuration file; src/testing/data_node/options.h lists them."""
         super().__init__(fake_program(bin_dir), root, settings, addresses)
+        self._add_control(flags)
+
+    def _add_control(self, flags: Sequence[str]) -> None:
         self._control = f"{pc.LOOPBACK}:{pc.free_port()}"
         self._flags = ["-control", self._control, "-with-stdin", *flags]
         os.makedirs(self.data_dir, exist_ok=True)

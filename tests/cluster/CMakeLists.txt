@@ -16,7 +16,12 @@ function(almanac_cluster_test name)
             $<TARGET_FILE:almanac-fake-data-node>)
 endfunction()
 
-almanac_cluster_test(demo_test TIER slow TIMEOUT 240)
+if(TARGET influxd-gateway)
+  almanac_test_row(cluster_demo_test TIER slow TIMEOUT 300 LABELS cluster static
+    COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/demo_test.py
+            --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>
+            $<TARGET_FILE:influxd-gateway> $<TARGET_FILE:almanac-example> $<TARGET_FILE:almanac-fake-data-node>)
+endif()
 almanac_cluster_test(kill_test TIER release TIMEOUT 300 PROCESSORS 2)
 almanac_cluster_test(stop_test TIER release TIMEOUT 240 PROCESSORS 2)
 almanac_cluster_test(restart_test TIER slow TIMEOUT 240)

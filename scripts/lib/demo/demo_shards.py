@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """The demo's act with shard jobs: under writes, a rebalance fills a new data node, and a heal replaces one.
-Then a backup brings back a dropped database. Each database is kept together, as the manual recommends."""
+Then a backup brings back a dropped database."""
 import json
 import os
 import time
@@ -9,6 +9,7 @@ import time
 import data_node
 import process_cluster as pc
 import shard_load
+from demo_nodes import Nodes
 from demo_story import Story
 
 DATABASE = "metrics"
@@ -16,7 +17,7 @@ DATABASE = "metrics"
 OTHER_DATABASES = ("events", "traces")
 DAYS = 3
 #: The default grace of a minute is made for real write timeouts.
-SERVER_ENVIRONMENT = {"INFLUXDB_SHARDS_MOVE_GRACE": "300ms", "INFLUXDB_SHARDS_AUTO_REFILL": "true"}
+SERVER_ENVIRONMENT = {"INFLUXDB_SHARDS_MOVE_GRACE": "300ms"}
 
 
 def writes_of(load: shard_load.Load) -> str:
@@ -28,10 +29,8 @@ def writes_of(load: shard_load.Load) -> str:
 
 
 class Act:
-    def __init__(self, cluster: pc.Cluster, story: Story) -> None:
-        self.cluster, self.story = cluster, story
-        self.program = data_node.real_program() or data_node.fake_program(cluster.bin_dir)
-        self.nodes: list[data_node.DataNode] = []
+    def __init__(self, cluster: pc.Cluster, story: Story, nodes: Nodes) -> None:
+        self.cluster, self.story, self.nodes = cluster, story, nodes
 
     def operate(self, *words: str) -> None:
         done = self.cluster.ctl(*words)
@@ -39,11 +38,18 @@ class Act:
         self.story.output(done.stdout + done.stderr)
 
     def add_node(self) -> data_node.DataNode:
-        node = data_node.DataNode(self.program, os.path.join(self.cluster.root, f"data{len(self.nodes) + 1}"),
-                                  data_node.Settings(quick_handoff=True, announce_interval="300ms"))
-        self.nodes.append(node)
-        self.operate("add-data", node.start().tcp)
+        node = self.nodes.start(data_node.Settings(quick_handoff=True, announce_interval="300ms"))
+        self.operate("add-data", node.tcp)
         return node
+
+    def check_remote_read(self, empty_node: data_node.DataNode, database: str, points: int) -> None:
+        def gateway_reads() -> float:
+            return sum(node.gateway.metrics()["reads_total"] for node in self.nodes.all if node.has_gateway)
+        pc.wait_for("the new node knows the database", lambda: database in empty_node.databases())
+        before = gateway_reads()
+        self.story.check(empty_node.count(database) == points, f"the new node reads {points} points from the others")
+        if self.nodes.have_gateways:
+            self.story.check(gateway_reads() > before, "that read has passed a gateway")
 
     def shards(self) -> set[int]:
         """The ids of the shards of DATABASE."""
@@ -56,7 +62,7 @@ class Act:
 
         def is_complete() -> bool:
             copies = [shard_load.versions_in(node.read_shard(DATABASE, shard))
-                      for node in self.nodes if node.alive() for shard in shards & set(node.shards())]
+                      for node in self.nodes.all if node.alive() for shard in shards & set(node.shards())]
             return all(sum(number in copy for copy in copies) == 2 for number in load.acknowledged)
         # One replica acknowledges a write, so the other may still be receiving the last ones.
         pc.wait_for("every acknowledged point has two replicas", is_complete, 10, 0.2)
@@ -67,7 +73,6 @@ class Act:
         self.story.did("In a new cluster, two data nodes each hold a replica of three databases. Add a third node, "
                        "and run `rebalance`.")
         first, second = self.add_node(), self.add_node()
-        self.operate("placement", "together")
         today = time.time_ns() // shard_load.DAY * shard_load.DAY
         history = [f"m v={n}i {today - n % DAYS * shard_load.DAY + n}" for n in range(3000)]
         for name in (DATABASE, *OTHER_DATABASES):
@@ -75,7 +80,7 @@ class Act:
             pc.wait_for("both know the database", lambda name=name: name in second.databases())
             first.write(name, history[:1500] if name == DATABASE else history, consistency="all")
         with shard_load.Load([first], DATABASE, late=(DAYS - 1) * shard_load.DAY) as load:
-            self.add_node()
+            self.check_remote_read(self.add_node(), OTHER_DATABASES[0], len(history))
             self.operate("rebalance", "-y", "-wait", "1m")
             self.operate("placement")
             self.story.conclude(writes_of(load), "The job that moves shards to the new node has finished.")
@@ -106,7 +111,7 @@ class Act:
         pc.wait_for("the node drops the database", lambda: not node.query(f'DROP DATABASE "{DATABASE}"'))
         pc.wait_for("the database and its shards are gone",
                     lambda: not any(shards & set(one.shards()) or DATABASE in one.databases()
-                                    for one in self.nodes if one.alive()))
+                                    for one in self.nodes.all if one.alive()))
         self.operate("restore", "-y", "-db", DATABASE, directory)
         self.check_points(load)
         pc.wait_for("a query counts the points", lambda: node.count(DATABASE, "load") >= len(load.acknowledged))
@@ -115,9 +120,5 @@ class Act:
 
 
 def tell(cluster: pc.Cluster, story: Story) -> None:
-    act = Act(cluster, story)
-    try:
-        act.play()
-    finally:
-        for node in act.nodes:
-            node.kill()
+    with Nodes(cluster) as nodes:
+        Act(cluster, story, nodes).play()
