@@ -43,8 +43,9 @@ class SourceImage(unittest.TestCase):
         self.stand_in("rust", Path(run("rustc", "--print", "sysroot").strip()), "usr/local/rustup/toolchains/current")
         CACHE.mkdir(parents=True, exist_ok=True)
         volumes = [f"--volume={AUTHORITIES}:{AUTHORITIES}:ro"] if AUTHORITIES.is_dir() else []
-        # Podman keeps cache mounts in TMPDIR.
-        subprocess.run(["env", f"TMPDIR={CACHE}", *self.podman.command, *podman.BUILD, *volumes, ROOT], check=True)
+        # Podman keeps cache mounts in TMPDIR. With a cold cache, the compilers must not starve the other tests.
+        subprocess.run(["nice", "env", f"TMPDIR={CACHE}", *self.podman.command, *podman.BUILD, *volumes, ROOT],
+                       check=True)
 
     def test_the_image_builds_and_serves(self):
         self.podman = self.enterContext(podman.Podman())
