@@ -39,10 +39,10 @@ def damage_archive(backup):
 
 class DroppedDatabase(IncidentCase):
     def check_the_merge_command(self, since):
-        (node,) = self.begin(1)
+        node, _ = self.begin(2)
         restore_kit.drop(self.cluster, DATABASE)
-        self.cluster.create_database(DATABASE, 1)
-        node.write(DATABASE, since)
+        self.cluster.create_database(DATABASE)
+        node.write(DATABASE, since, consistency="all")
         newest = self.operator.back_up()
         refusal = self.cluster.ctl("restore", "-y", "-db", DATABASE, newest.directory).stderr
         command = refusal[refusal.rindex("influxd-ctl "):].strip()
@@ -88,7 +88,7 @@ class DamagedArchives(IncidentCase):
         return done.stderr
 
     def test_verify_after_the_advised_full_backup(self):
-        self.begin(1)
+        self.begin(2)
         second = self.operator.back_up()
         damage_archive(second)
         damaged = ", ".join(manifests(second))
@@ -103,7 +103,7 @@ class DamagedArchives(IncidentCase):
         self.finish(OLD)
 
     def test_verify_with_a_damaged_manifest(self):
-        self.begin(1)
+        self.begin(2)
         newest = self.operator.back_up()
         Path(newest.answer["path"]).write_text("damaged", encoding="ascii")
         self.assertIn("move each unreadable manifest out of the directory and make a new backup", self.verify(1))
@@ -190,6 +190,7 @@ class AcceptedLosses(IncidentCase):
         """Each node is the only owner of one shard of the second day."""
         (kept,) = self.begin(1)
         other = self.add()
+        self.cluster.spread()
         points = [f"m,s=host{n} v={n}i {START + scenario.DAY + n}" for n in range(100)]
         kept.write(DATABASE, points)
         (shard,) = self.cluster.owned_by(other)
@@ -309,7 +310,7 @@ class Listing(unittest.TestCase):
 
         with scenario.Cluster(size=1).form() as cluster, harness.serving(Server) as one, harness.serving(Server) as two:
             cluster.join_data(1)
-            restore_kit.fill(cluster, DATABASE, copies=1)
+            restore_kit.fill(cluster, DATABASE)
             backup = backup_kit.back_up(cluster)
             for words in (("restore", "-list", backup.directory), ("restore", "-list", backup.answer["path"]),
                           ("backup", "-verify", backup.directory), ("usage", backup.directory),
@@ -326,7 +327,7 @@ class Listing(unittest.TestCase):
             (node,) = cluster.join_data(1, hidden)
             node.query("CREATE USER ann WITH PASSWORD 'word' WITH ALL PRIVILEGES")
             node.credentials = ("ann", "word")
-            cluster.create_database(DATABASE, 1)
+            cluster.create_database(DATABASE)
             node.write(DATABASE, OLD)
             Path(cluster.root, "password").write_text("word", encoding="ascii")
             backup_kit.back_up(cluster, "-data-user", "ann", "-data-pwd-file", os.path.join(cluster.root, "password"))

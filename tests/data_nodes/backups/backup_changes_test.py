@@ -19,7 +19,10 @@ from scenario import DAY, START, data_node, harness, pc
 
 
 def filled(cluster, nodes=2, copies=2, **shape):
+    """Three nodes get spread databases, so that a single host's points leave most shards unwritten."""
     cluster.form()
+    if nodes == 3:
+        cluster.spread()
     cluster.join_data(nodes, data_node.Settings(quick_handoff=True))
     for database in ("db", "other"):
         cluster.create_database(database, copies)
@@ -78,10 +81,11 @@ class Changes(unittest.TestCase):
     def test_a_dropped_database_is_neither_created_again_nor_restored(self):
         for line in ("Backing up meta data", "Backing up node"):
             with self.subTest(after=line), scenario.Cluster(size=1) as cluster:
-                filled(cluster, nodes=3, copies=1, days=2, hosts=1)
+                filled(cluster, nodes=3, days=2, hosts=1)
                 with paused_backup(cluster, line, "-rate", "4KB") as (_, ended):
                     restore_kit.drop(cluster, "other")
                 self.assertEqual(ended[0], 0, ended[1])
+                self.assertIn("deleted during the backup", ended[1])
                 self.assertEqual((traces_of(cluster, "other"), restore_kit.unowned_copies(cluster)), ([], set()))
                 restore_kit.drop(cluster, "db")
                 cluster.must("restore", "-y", os.path.join(cluster.root, "backups"))
@@ -89,7 +93,7 @@ class Changes(unittest.TestCase):
 
     def test_a_drop_that_has_deleted_only_the_files_is_awaited(self):
         with scenario.Cluster(size=1) as cluster:
-            filled(cluster, nodes=3, copies=1, days=2, hosts=1)
+            filled(cluster, nodes=3, days=2, hosts=1)
             with paused_backup(cluster, "Backing up node", "-rate", "4KB") as (tool, ended):
                 for node in cluster.data:
                     node.execute_here("DROP DATABASE other", "other")
@@ -103,12 +107,12 @@ class Changes(unittest.TestCase):
 
     def test_a_drop_amid_the_creation_of_unwritten_shards_leaves_no_copy_and_no_crash(self):
         with scenario.Cluster(size=1) as cluster:
-            filled(cluster, nodes=1, copies=1, days=1)
+            filled(cluster, nodes=1, days=1)
             (node,) = cluster.data
             # The last rounds drop the database at about the last creation, which is the one that can crash a node.
             for number, (groups, ahead) in enumerate([(40, 1)] + [(3, 2)] * 5):
                 name = f"brief{number}"
-                cluster.create_database(name, copies=1)
+                cluster.create_database(name)
                 for day in range(groups):
                     cluster.write_command("CreateShardGroup", Database=name, Policy="rp", Timestamp=START + day * DAY)
                 with paused_backup(cluster, "Backing up meta data") as (tool, ended):
@@ -152,7 +156,7 @@ class Changes(unittest.TestCase):
 
     def test_dropping_the_selected_database_prunes_nothing(self):
         with scenario.Cluster(size=1) as cluster:
-            filled(cluster, nodes=1, copies=1)
+            filled(cluster, nodes=1)
             first = back_up(cluster, "-db", "db")
             with paused_backup(cluster, "Backing up node", "-db", "db", "-full", "-keep", "1", "-rate", "4KB") as run:
                 restore_kit.drop(cluster, "db")
@@ -162,7 +166,7 @@ class Changes(unittest.TestCase):
 
     def test_unwritten_shards_are_never_copied_and_unopened_ones_are_doubts(self):
         with scenario.Cluster(size=1) as cluster:
-            filled(cluster, nodes=3, copies=2, days=2, hosts=1)
+            filled(cluster, nodes=3, days=2, hosts=1)
             first = back_up(cluster)
             self.assertEqual((first.answer["shards"], first.answer["copied"]), (12, 4))
             self.assertIn("back up 0 of 12", cluster.must("backup", "-estimate", first.directory))
@@ -183,7 +187,7 @@ class Changes(unittest.TestCase):
 
     def test_a_shard_that_the_cluster_knows_as_lost_is_a_doubt_in_a_first_backup(self):
         with scenario.Cluster(size=1) as cluster:
-            filled(cluster, nodes=1, copies=1, days=1)
+            filled(cluster, nodes=1, days=1)
             (node,), (shard,) = cluster.data, cluster.shards("db")
             cluster.leader().get_json("/shard-health?refresh=true")
             time.sleep(4)  # The leader notes the copy, and shows no sign of that.

@@ -87,7 +87,7 @@ class Churn(unittest.TestCase):
             pc.wait_for("no node has a stray copy", lambda: not strays(), 20, 0.5)
             cluster.must("backup", "-verify", backups[-1][1].directory)
             for acknowledged, saved in backups:
-                cluster.must("restore", "-y", "-db", "db", "-newdb", "copy", "-newrf", "1", saved.answer["path"])
+                cluster.must("restore", "-y", "-db", "db", "-newdb", "copy", saved.answer["path"])
                 restored = shard_load.versions_in(restore_kit.values_of(cluster, "copy"))
                 self.assertEqual(acknowledged - restored.keys(), set(), saved.answer)
                 restore_kit.drop(cluster, "copy")

@@ -70,7 +70,7 @@ class Directories(unittest.TestCase):
 
     def two_backups(self):
         (node,) = self.cluster.form().join_data(1)
-        self.cluster.create_database("db", copies=1)
+        self.cluster.create_database("db")
         node.write("db", metrics(days=2))
         back_up(self.cluster, name="new/parents/clean")
         node.write("db", f"m v=1 {START}")

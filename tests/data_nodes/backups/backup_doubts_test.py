@@ -54,7 +54,7 @@ class Owners(Case):
 
     @covers(doubts={"a node has a copy but is not an owner": "has a copy, but is not an owner"})
     def test_another_node_has_a_copy(self):
-        self.begin(1)
+        self.begin(2)
         other = self.add()
         other.write_shard(DATABASE, 1, NEW)
         self.assertIn(f"{other.tcp} has a copy", self.doubt())

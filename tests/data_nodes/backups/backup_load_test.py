@@ -52,13 +52,17 @@ class BackupsUnderLoad(unittest.TestCase):
         with scenario.Cluster(size=1) as cluster:
             cluster.form()
             nodes = cluster.join_data(3, data_node.Settings(quick_handoff=True, index=index))
+            if copies == 1:  # A doubt then excuses only the shards of one node.
+                cluster.spread()
             cluster.create_database("db", copies)
             nodes[0].write("db", metrics(), consistency="all")
+            owners = [node for node in nodes if any(node in each for each in cluster.shards("db").values())]
             checked = excused = clean = 0
             with TimedLoad(nodes) as load:
                 for round_number in range(ROUNDS):
                     load.wait_for(200)
-                    fault, victim = ("none", "back", "down", "during", "back")[round_number % 5], random.choice(nodes)
+                    fault = ("none", "back", "down", "during", "back")[round_number % 5]
+                    victim = random.choice(owners)
                     if fault in ("back", "down"):
                         victim.kill()
                         load.wait_for(40 * (copies - 1))

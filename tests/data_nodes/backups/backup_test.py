@@ -18,10 +18,10 @@ from certificate_kit import SECRET, self_signed
 from scenario import DAY, START, data_node, pc
 
 
-def filled(cluster: scenario.Cluster, nodes: int = 2, copies: int = 2, **shape: int) -> None:
+def filled(cluster: scenario.Cluster, nodes: int = 2, **shape: int) -> None:
     cluster.form()
     cluster.join_data(nodes, data_node.Settings(quick_handoff=True))
-    cluster.create_database("db", copies)
+    cluster.create_database("db")
     cluster.data[0].write("db", metrics(**shape), consistency="all")
 
 
@@ -69,7 +69,7 @@ class Backups(unittest.TestCase):
 
     def test_a_selection_is_exact_and_keeps_its_directory(self) -> None:
         with scenario.Cluster(size=1) as cluster:
-            filled(cluster, copies=1)
+            filled(cluster)
             cluster.create_database("other")
             cluster.data[0].write("other", data_node.points(8, START), consistency="all")
             cut = back_up(cluster, "-db", "db", "-rp", "rp", "-start", "2023-11-14T00:01:00Z",
@@ -121,7 +121,7 @@ class Backups(unittest.TestCase):
     def test_a_doubt_concerns_only_its_database(self) -> None:
         with scenario.Cluster(size=1) as cluster:
             filled(cluster, days=1)
-            cluster.create_database("sound", 2)
+            cluster.create_database("sound")
             cluster.data[0].write("sound", f"m v=1 {START}", consistency="all")
             (shard,) = cluster.shards("db")
             for value, node in enumerate(cluster.data):
@@ -136,10 +136,9 @@ class Backups(unittest.TestCase):
 
     def test_a_lost_copy_keeps_its_last_archive(self) -> None:
         with scenario.Cluster(size=1) as cluster:
-            filled(cluster, nodes=2, copies=1, days=1, hosts=1)
+            filled(cluster, nodes=1, days=1, hosts=1)
             saved = back_up(cluster).values()
-            ((shard, owner),) = [(shard, owner) for shard, (owner,) in cluster.shards("db").items()
-                                 if owner.read_shard("db", shard)]
+            ((shard, (owner,)),) = cluster.shards("db").items()
             owner.wipe_shard(shard)
             for flags in ([], ["-full"]):
                 again = back_up(cluster, *flags, status=WITH_DOUBTS)
@@ -147,7 +146,7 @@ class Backups(unittest.TestCase):
 
     def test_an_interrupted_run_resumes_and_holds_its_directory(self) -> None:
         with scenario.Cluster(size=1) as cluster:
-            filled(cluster, nodes=1, copies=1, days=6)
+            filled(cluster, nodes=1, days=6)
             directory = os.path.join(cluster.root, "backups")
             with subprocess.Popen([os.path.join(cluster.bin_dir, "influxd-ctl"), "-bind", cluster.nodes[0].http,
                                    "backup", "-rate", "4KB", directory], stdout=subprocess.PIPE, text=True) as tool:
@@ -166,7 +165,7 @@ class Backups(unittest.TestCase):
 
     def test_verify_names_each_damaged_file_without_a_cluster(self) -> None:
         with scenario.Cluster(size=1) as cluster:
-            filled(cluster, nodes=1, copies=1, days=2)
+            filled(cluster, nodes=1, days=2)
             whole = back_up(cluster).directory
             cluster.nodes[0].kill()
             self.assertEqual(cluster.ctl("backup", "-verify", whole).returncode, 0)

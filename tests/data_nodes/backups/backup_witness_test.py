@@ -30,7 +30,7 @@ def cluster_with_files(nodes: int = 1, days: int = 1) -> Iterator[scenario.Clust
     """Each node has a copy of each shard, with three files."""
     with scenario.Cluster(size=1).form() as cluster:
         cluster.join_data(nodes, data_node.Settings(quick_handoff=True))
-        cluster.create_database("db", nodes)
+        cluster.create_database("db")
         for number in (1, 2, 3):
             add_file(cluster, number, days)
         yield cluster
@@ -127,7 +127,7 @@ class HiddenStatistics(unittest.TestCase):
             (node,) = cluster.join_data(1, HIDDEN)
             node.query("CREATE USER ann WITH PASSWORD 'word' WITH ALL PRIVILEGES")
             node.credentials = ("ann", "word")
-            cluster.create_database("db", 1)
+            cluster.create_database("db")
             add_file(cluster, 1)
             (shard,) = cluster.shards("db")
             at_rest = back_up(cluster, status=WITH_DOUBTS)

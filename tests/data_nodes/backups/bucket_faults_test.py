@@ -1,11 +1,16 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Backups in a real S3 server, under writes, kills, network faults and competing runs."""
+"""Backups in a real S3 server, under writes, kills, network faults and competing runs.
+
+ALMANAC_BUCKET_KILLS limits the kills at a request to a random sample of that size.
+"""
 import collections
 import contextlib
 import itertools
+import os
 import pathlib
 import queue
+import random
 import re
 import signal
 import sys
@@ -94,7 +99,8 @@ class RealServer(bucket_test.Commands):
         print(f"{len(kinds)} kinds: {', '.join(kinds)}")
         self.assertLessEqual({"PUT partNumber .tar.gz", "DELETE uploadId .tar.gz", "PUT .manifest.pruned",
                               "DELETE .tar.gz"}, kinds.keys())
-        for number, fatal in enumerate(itertools.product(list(kinds), ("before", "after"))):
+        kills = list(itertools.product(kinds, ("before", "after")))
+        for number, fatal in enumerate(random.sample(kills, int(os.environ.get("ALMANAC_BUCKET_KILLS", len(kills))))):
             with self.subTest(fatal):
                 run(prefix := f"kill{number}", fatal)
                 self.tool("backup", "-verify", url(prefix))
@@ -257,7 +263,7 @@ class RealServer(bucket_test.Commands):
         program = pathlib.Path(self.cluster.bin_dir, "influxd-ctl").read_bytes()
         if b"__asan_init" in program or b"__tsan_init" in program:
             self.skipTest("a sanitizer needs memory of its own")
-        nodes = self.cluster.form().join_data(8)
+        nodes = self.cluster.form().spread().join_data(8)
         self.cluster.create_database("db", copies=1)
         write_noise(nodes[0], 280)
         for words in (["backup"], ["backup", "-verify"], ["restore", "-y", "-db", "db", "-newdb", "copy"]):

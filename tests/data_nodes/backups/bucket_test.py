@@ -33,7 +33,7 @@ class Commands(bucket_kit.BucketCase):
         self.assertIn(first, self.tool("restore", "-list", url(prefix)))
         self.assertEqual(self.restored_values(url(f"{prefix}/{first}")), older)
         self.assertRegex(self.tool("usage", "-db", "db", url(prefix)), r"(?s)logs.*system")
-        self.cluster.create_database("live", copies=1)
+        self.cluster.create_database("live")
         self.tool("restore", "-y", "-merge", "-db", "db", "-newdb", "live", "-measurement", "system", url(prefix))
         self.assertEqual(restore_kit.values_of(self.cluster, "live"),
                          {place: value for place, value in values.items() if place[0].startswith(b"system")})

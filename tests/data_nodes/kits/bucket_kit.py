@@ -210,7 +210,7 @@ class BucketCase(unittest.TestCase):
 
     def one_node(self) -> Any:
         (node,) = self.cluster.form().join_data(1)
-        self.cluster.create_database("db", copies=1)
+        self.cluster.create_database("db")
         return node
 
     def start(self, *words: str, via: str = "", **variables: str) -> "subprocess.Popen[str]":

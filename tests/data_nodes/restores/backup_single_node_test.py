@@ -18,7 +18,7 @@ DATABASE = "größe " + "d" * 100
 class SingleNode(unittest.TestCase):
     def test_influxdb_restores_the_newest_of_several_backups(self) -> None:
         with scenario.Cluster(size=1) as cluster, single_node.SingleNode(f"{cluster.root}/single") as single:
-            cluster.form()
+            cluster.form().spread()  # Each group has two shards, which InfluxDB itself never creates.
             node, _ = cluster.join_data(2, data_node.Settings(quick_handoff=True))
             cluster.create_database(DATABASE, copies=1)
             # The texts fill several gzip members.

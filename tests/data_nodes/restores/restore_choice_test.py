@@ -20,7 +20,7 @@ class Choice(MergeCase):
 
     def begin(self):
         (node,) = self.cluster.join_data(1)
-        kit.fill(self.cluster, "db", copies=1)
+        kit.fill(self.cluster, "db")
         node.write("db", [f"disk used=1 {START}"])
         return node, kit.values_of(self.cluster, "db")
 
@@ -85,7 +85,7 @@ class Choice(MergeCase):
         (node,) = cluster.join_data(1, data_node.Settings(auth=True, extra=guarded))
         node.query("CREATE USER root WITH PASSWORD 'word' WITH ALL PRIVILEGES")
         node.credentials = ("root", "word")
-        kit.fill(cluster, "db", copies=1)
+        kit.fill(cluster, "db")
         self.assertEqual(back_up(cluster, status=3).answer["unseen-queues"], [node.tcp])
 
         folder = Path(cluster.root, "influxd-ctl")

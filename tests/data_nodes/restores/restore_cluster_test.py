@@ -93,12 +93,12 @@ class Rebuild(unittest.TestCase):
     def setUpClass(cls):
         subscriber = cls.enterClassContext(harness.serving(Subscriber))
         cls.old = old = cls.enterClassContext(operator_kit.Cluster(1))
-        (node, _) = old.form().join_data(2, operator_kit.QUICK)
+        node, other = old.form().join_data(2, operator_kit.QUICK)
         old.must("placement", "together")
-        for name in ("db", "wide"):
-            old.create_database(name, copies=1)
-        old.must("placement", "together", "-db", "db", "-on", node.tcp)
-        old.must("placement", "spread", "-force", "-db", "wide")
+        old.create_database("db")
+        old.must("placement", "together", "-db", "db", "-on", f"{node.tcp},{other.tcp}")
+        old.create_database("wide", copies=1)  # Two nodes split only a database with one replica.
+        old.must("placement", "spread", "-db", "wide")
         for name in ("db", "wide"):
             node.write(name, kit.telegraf_lines(days=3), consistency="all")
         old.create_database("empty")
@@ -121,7 +121,8 @@ class Rebuild(unittest.TestCase):
         return cluster
 
     def add_namesakes(self, cluster):
-        """Users and a role that the backup has too, with other passwords and rights."""
+        """A default rule, users and a role that the backup has too, with other values."""
+        cluster.spread()
         cluster.data[0].query("CREATE USER ann WITH PASSWORD 'new' WITH ALL PRIVILEGES")
         cluster.data[0].query("CREATE USER root WITH PASSWORD 'new'")
         cluster.must("role", "create", "writers", "DropDatabase", "-cluster-wide")
@@ -135,6 +136,7 @@ class Rebuild(unittest.TestCase):
         self.assertEqual(identity(cluster), identity(self.old))
         for name in ("db", "wide"):
             self.assertEqual(kit.values_of(cluster, name), kit.values_of(self.old, name))
+            self.assertEqual({len(owners) for owners in cluster.shards(name).values()}, {2})
         self.assertEqual((is_split(cluster, "db"), kit.open_restores(cluster)), (False, []))
 
     def test_the_new_cluster_equals_the_old_one(self):
@@ -190,7 +192,7 @@ class Rebuild(unittest.TestCase):
         self.assertEqual((kit.open_restores(new), kit.database_names(new)), ([], set()))
 
     def test_mistakes_change_nothing(self):
-        new = self.new_cluster(1)
+        new = self.new_cluster(1).spread()  # The backup has the other rule.
         for flags in (("-db", "db"), ("-merge",), ("-grants",), ("-list",), ("-shard", "1")):
             self.refused(new, 2, "-cluster restores the whole backup", *self.words, *flags)
         self.refused(new, 2, "needs -cluster", "restore", "-no-subscriptions", self.directory)
@@ -221,8 +223,7 @@ class Rebuild(unittest.TestCase):
         self.assertEqual((status("root", "old root"), status("root", "new")), (200, 401))
 
     def test_a_plain_restore_keeps_a_database_together_or_warns(self):
-        new = self.enterContext(operator_kit.Cluster(1))
-        new.form().join_data(3, operator_kit.QUICK)
+        new = self.new_cluster()
         self.assertIn("Will set the placement rule of database wide to spread",
                       new.must("restore", "-y", self.directory))
         self.assertEqual(rules(new), {"db": "together", "wide": "spread", "empty": "together"})
@@ -233,7 +234,7 @@ class Rebuild(unittest.TestCase):
             self.assertEqual(json.loads(done.stdout)["databases"], [name], done)
             return is_split(new, name), f"the backup kept database {name} together" in done.stderr
         self.assertEqual(restore_as("renamed"), (False, False))
-        new.must("placement", "spread", "-force")
+        new.spread()
         self.assertEqual(restore_as("split"), (True, True))
         new.must("placement", "together")
         self.assertEqual(restore_as("ruled"), (False, False))

@@ -63,7 +63,7 @@ class HiddenErrors(unittest.TestCase):
             self.skipTest("only the fault sweep can fail this call of a real node")
         with scenario.Cluster(size=1).form() as cluster:
             (node,) = cluster.join_data(1, kit.index_settings("inmem"))
-            kit.fill(cluster, "db", copies=1)
+            kit.fill(cluster, "db")
             directory, expected = kit.back_up(cluster), kit.values_of(cluster, "db")
             kit.kill_at(cluster, "finish", "before", *restore_as("resumed", directory))
             for name in ("uploaded", "resumed"):
@@ -74,7 +74,7 @@ class HiddenErrors(unittest.TestCase):
     def test_a_node_that_hangs_after_an_upload_is_named_within_two_minutes(self) -> None:
         with scenario.Cluster(size=1).form() as cluster:
             (node,) = cluster.join_data(1, kit.index_settings("inmem"))
-            kit.fill(cluster, "db", copies=1)
+            kit.fill(cluster, "db")
             directory = kit.back_up(cluster)
             with hanging_after_an_upload(node) as (address, hanging):
                 cluster.write_command("UpdateDataNode", ID=cluster.node_id(node), HTTPAddr=node.http, TCPAddr=address)
@@ -147,10 +147,12 @@ class Interrupted(unittest.TestCase):
             kit.fill(cluster, "db")
             directory, expected = kit.back_up(cluster), kit.values_of(cluster, "db")
 
-            def lose_a_node(step: str, moment: str, _: "subprocess.Popen[str]") -> None:
+            def lose_an_owner(step: str, moment: str, _: "subprocess.Popen[str]") -> None:
                 if (step, moment) == ("plan", "after"):
+                    owner = cluster.leader().get_json("/restores?id=1")["shards"][0]["owners"][0]
+                    nodes.sort(key=lambda node: cluster.node_id(node) == owner)
                     nodes[2].kill()
-            with kit.intercepted(cluster, lose_a_node, *restore_as("copy", directory)) as tool:
+            with kit.intercepted(cluster, lose_an_owner, *restore_as("copy", directory)) as tool:
                 _, errors = tool.communicate(timeout=120)
             self.assertEqual(tool.returncode, 1)
             self.assertRegex(errors, f"{nodes[2].tcp}.*restore -abort 1")
@@ -181,9 +183,9 @@ class Interrupted(unittest.TestCase):
     def test_other_databases_keep_taking_writes(self) -> None:
         with scenario.Cluster(size=1).form() as cluster:
             (node,) = cluster.join_data(1, kit.index_settings("inmem"))
-            kit.fill(cluster, "db", copies=1, days=4, hosts=100, times=100)
+            kit.fill(cluster, "db", days=4, hosts=100, times=100)
             directory = kit.back_up(cluster)
-            cluster.create_database("live", copies=1, shard_duration="1h")
+            cluster.create_database("live", shard_duration="1h")
             waits: list[float] = []
             with kit.intercepted(cluster, lambda *_: None, *restore_as("copy", directory)) as tool:
                 while tool.poll() is None:  # Each write makes the node create a shard.

@@ -65,8 +65,10 @@ class MergeCase(unittest.TestCase):
 
 
 class DroppedMeasurement(MergeCase):
-    def check_it_returns_under_writes(self, index: str) -> None:
+    def check_it_returns_under_writes(self, index: str, is_spread: bool) -> None:
         with scenario.Cluster(size=1).form() as cluster:
+            if is_spread:  # Each odd series must then select its shard again.
+                cluster.spread()
             nodes = cluster.join_data(3, kit.index_settings(index))
             kit.fill(cluster, "db", days=1)
             nodes[0].write("db", [f"{ODD_SERIES}{host} {ODD_FIELDS} {START + n}" for host in range(HOSTS)
@@ -92,29 +94,29 @@ class DroppedMeasurement(MergeCase):
                              only(saved, b"a\\ b") | only(saved, b"cpu"))
             self.assertEqual(only(shards_of_series(cluster), b"a\\ b"), only(placed, b"a\\ b"))
             if scenario.REAL:
-                for node in nodes:  # A query of `u` would crash the nodes that send their part of the result.
+                for node in nodes:  # A node cannot send another its values of `u`.
                     (row,) = node.query("SELECT count(s), min(i) FROM /^a b/", "db")
                     self.assertEqual((row["count"], row["min"]), (HOSTS * TIMES, -2**63))
             events = cluster.must("events")
             self.assertEqual(re.findall(r"restore\.merge-\w+", events), ["restore.merge-begin", "restore.merge-finish"])
             self.assertNotRegex(output + events, "[\x1b\u202e]")
 
-    def test_it_returns_under_writes_with_inmem(self) -> None:
-        self.check_it_returns_under_writes("inmem")
+    def test_it_returns_under_writes_to_a_spread_database_with_inmem(self) -> None:
+        self.check_it_returns_under_writes("inmem", is_spread=True)
 
     def test_it_returns_under_writes_with_tsi1(self) -> None:
-        self.check_it_returns_under_writes("tsi1")
+        self.check_it_returns_under_writes("tsi1", is_spread=False)
 
     def test_another_cluster_gets_each_point_where_a_node_would_put_it(self) -> None:
         with scenario.Cluster(size=1).form() as old, scenario.Cluster(size=1).form() as new:
             old.join_data(1, kit.index_settings("inmem"))
-            kit.fill(old, "db", copies=1)
+            kit.fill(old, "db")
             old.data[0].write("db", f"cpu,cpu=cpu-total,host=h0 usage_idle=7 {START + DAY // 2}")
             kit.values_of(old, "db")  # The flush puts the next value in a second file.
             old.data[0].write("db", f"cpu,cpu=cpu-total,host=h0 usage_idle=8 {START + DAY // 2}")
             old.data[0].query("DELETE FROM cpu WHERE host = 'h1'", "db")
             saved, directory = kit.values_of(old, "db"), kit.back_up(old)
-            new.join_data(3, kit.index_settings("tsi1"))
+            new.spread().join_data(3, kit.index_settings("tsi1"))
             new.create_database("db", shard_duration="6h")
             self.assertRegex(new.must(*merge(directory)), "Will create shard groups in db.rp")
             self.assertEqual(kit.values_of(new, "db"), saved)
@@ -178,7 +180,7 @@ class Selection(MergeCase):
 
         with scenario.Cluster(size=1).form() as cluster, harness.serving(Subscriber) as address:
             (node,) = cluster.join_data(1)
-            kit.fill(cluster, "db", copies=1)
+            kit.fill(cluster, "db")
             directory = kit.back_up(cluster)
             node.query(f"CREATE SUBSCRIPTION s ON db.rp DESTINATIONS ALL 'http://{address}'")
 
@@ -195,8 +197,7 @@ class MisplacedPoints(MergeCase):
     """A data node would now send these points to another shard than the one that has them."""
 
     def fill_three_shards(self, cluster: scenario.Cluster) -> dict:
-        cluster.join_data(3, kit.index_settings("inmem"))
-        cluster.must("placement", "spread", "-force")
+        cluster.spread().join_data(3, kit.index_settings("inmem"))
         kit.fill(cluster, "db", copies=1, days=1, hosts=30)
         self.assertEqual(len(cluster.shards("db")), 3)
         return kit.values_of(cluster, "db")
@@ -237,8 +238,7 @@ class MisplacedPoints(MergeCase):
     def test_it_is_refused_while_a_replica_that_may_have_the_points_cannot_be_read(self) -> None:
         for copies in (1, 2):
             with self.subTest(copies=copies), scenario.Cluster(size=1).form() as cluster:
-                cluster.join_data(2 * copies, kit.index_settings("inmem"))
-                cluster.must("placement", "spread", "-force")
+                cluster.spread().join_data(2 * copies, kit.index_settings("inmem"))
                 kit.fill(cluster, "db", copies=copies, days=1, hosts=30)
                 cluster.data[0].write("db", f"single v=1 {START}", consistency="all")
                 directory, placed = kit.back_up(cluster), shards_of_series(cluster)
@@ -251,7 +251,7 @@ class MisplacedPoints(MergeCase):
     def test_points_beyond_a_truncation_stay_in_their_group(self) -> None:
         with scenario.Cluster(size=1).form() as cluster:
             (node,) = cluster.join_data(1)
-            kit.fill(cluster, "db", copies=1)
+            kit.fill(cluster, "db")
             saved, directory = kit.values_of(cluster, "db"), kit.back_up(cluster)
             cluster.write_command("TruncateShardGroups", Timestamp=START + DAY + 10**11)
             self.assertNotIn("live shard", cluster.must(*merge(directory, "-end", "2023-11-14T23:00:00Z")))
@@ -306,7 +306,7 @@ class Rejections(MergeCase):
             self.skipTest("the fake has no series limit")
         with scenario.Cluster(size=1).form() as cluster:
             (node,) = cluster.join_data(1, data_node.Settings(extra={"data": {"max-series-per-database": 10}}))
-            cluster.create_database("db", copies=1)
+            cluster.create_database("db")
             for name in ("a", "b"):
                 node.write("db", [f"{name},host=h{host} v=1 {START}" for host in range(4)])
                 node.write("db", [f"{name},host=h{host} v=1 {START + n}" for host in range(4) for n in range(50)])
@@ -373,8 +373,8 @@ class Obstacles(MergeCase):
                 cluster.add_meta(server)
                 (node,) = cluster.join_data(
                     1, data_node.Settings(meta_tls=True, meta_secret=SECRET, tcp_tls=(certificate, key)))
-                cluster.create_database("db", copies=1)
-                cluster.create_database("copy", copies=1)
+                cluster.create_database("db")
+                cluster.create_database("copy")
                 node.write("db", data_node.points(8, START))
                 node.query("CREATE USER root WITH PASSWORD 'word' WITH ALL PRIVILEGES")
                 node.query("CREATE USER plain WITH PASSWORD 'word'")
@@ -394,7 +394,7 @@ class IdleCopies(MergeCase):
     def test_a_replica_that_drops_its_first_write_gets_every_value(self) -> None:
         with scenario.Cluster(size=1).form() as cluster:
             nodes = cluster.join_data(2, kit.index_settings("inmem"))
-            cluster.create_database("db", 2)
+            cluster.create_database("db")
             nodes[0].write("db", [f"m v={n}i {START + n}" for n in range(1010)] + [f"kept v=1i {START}"],
                            consistency="all")
             saved, directory = kit.values_of(cluster, "db"), kit.back_up(cluster)
@@ -423,7 +423,7 @@ class EnterpriseScripts(MergeCase):
     def test_shards_are_saved_and_restored_one_by_one(self) -> None:
         with scenario.Cluster(size=1).form() as cluster:
             (node,) = cluster.join_data(1)
-            kit.fill(cluster, "db", copies=1)
+            kit.fill(cluster, "db")
             saved, (first, second) = kit.values_of(cluster, "db"), map(str, cluster.shards("db"))
             first_values = node.read_shard("db", int(first))
             single, whole = kit.back_up(cluster, "-shard", first, name="my shards"), kit.back_up(cluster)

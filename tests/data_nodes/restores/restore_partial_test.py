@@ -13,6 +13,7 @@ import restore_kit as kit
 import scenario
 from backup_kit import WITH_DOUBTS, back_up, owned_values
 from scenario import DAY, START, data_node
+from status_kit import wait_status
 
 FLOATS = {(b"t,host=a", b"x", START + n): n + 0.5 for n in range(50)}
 INTEGER = {(b"t,host=b", b"x", START): 7}
@@ -117,15 +118,22 @@ class SkippedShards(unittest.TestCase):
                 cluster.join_data(1, data_node.Settings(quick_handoff=True))
                 kit.fill(cluster, "db", days=1)
                 directory = kit.back_up(cluster)
-                disk_kit.fill(node)
-                done = cluster.ctl(*restore_as("copy", directory))
-                self.assertEqual(done.returncode, 1)
-                self.assertRegex(done.stderr, f"{node.tcp}.*disk is full.*file descriptors\n.*-skip-errors")
+
+                def fill_the_disk(step: str, moment: str, _: object) -> None:
+                    """A restore refuses to begin if a gateway has already reported a full disk."""
+                    if (step, moment) == ("begin", "after"):
+                        disk_kit.fill(node)
+                with kit.intercepted(cluster, fill_the_disk, *restore_as("copy", directory)) as tool:
+                    _, errors = tool.communicate(timeout=120)
+                self.assertEqual(tool.returncode, 1)
+                self.assertRegex(errors, f"{node.tcp}.*disk is full.*file descriptors\n.*-skip-errors")
                 done = cluster.ctl(*restore_as("copy", directory, "-skip-errors", "-o", "json"))
                 self.assertEqual((done.returncode, [each["node"] for each in json.loads(done.stdout)["missing"]]),
                                  (3, [node.tcp]))
                 self.assertEqual(owned_values(cluster, "copy"), owned_values(cluster, "db"))
                 disk_kit.free(node)
+                wait_status(cluster, "the gateway reports the free space", lambda found: any(
+                    disk["address"] == node.tcp and disk.get("free", 0) > 2**20 for disk in found["disks"]))
                 cluster.must("heal", "-y", "-wait", "60s")
                 self.assertEqual(kit.values_of(cluster, "copy"), owned_values(cluster, "db"))
 

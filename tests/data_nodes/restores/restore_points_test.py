@@ -62,6 +62,7 @@ class Restore(unittest.TestCase):
             cluster.must("restore", "-y", "-db", "db", "-rp", "rp", "-newdb", "old one", "-newrp", "p", "-newrf", "1",
                          "-newduration", "5200w", manifest)
             self.assertEqual(kit.values_of(cluster, "old one", "p"), older)
+            self.assertEqual([len(owners) for owners in cluster.shards("old one").values()], [2, 2], "the minimum")
             database = cluster.metadata()["Databases"][-1]
             (policy,) = database["RetentionPolicies"]
             self.assertEqual((database["DefaultRetentionPolicy"], policy["ReplicaN"], policy["Duration"]),
@@ -81,7 +82,7 @@ class Restore(unittest.TestCase):
 
     def test_another_cluster_gets_the_points_users_and_queries(self) -> None:
         with scenario.Cluster(size=1).form() as old, scenario.Cluster(size=1).form() as new:
-            source = old.join_data(3, kit.index_settings("inmem"))[0]
+            source = old.spread().join_data(3, kit.index_settings("inmem"))[0]
             kit.fill(old, "db")
             old.create_database("empty")
             source.create_continuous_query("empty")
@@ -121,7 +122,7 @@ class Restore(unittest.TestCase):
     def test_the_rights_of_existing_users_and_roles_are_named_or_restored(self) -> None:
         with scenario.Cluster(size=1).form() as cluster:
             (node,) = cluster.join_data(1)
-            kit.fill(cluster, "my db", copies=1, days=1)
+            kit.fill(cluster, "my db", days=1)
             for user in ("ann", "bob", "cy"):
                 node.query(f"CREATE USER {user} WITH PASSWORD 'word'")
             node.query('GRANT READ ON "my db" TO ann')
@@ -173,7 +174,7 @@ class Restore(unittest.TestCase):
                 cluster.add_meta(server)
                 (node,) = cluster.join_data(
                     1, data_node.Settings(meta_tls=True, meta_secret=SECRET, tcp_tls=(certificate, key)))
-                cluster.create_database("db", copies=1)
+                cluster.create_database("db")
                 node.write("db", data_node.points(8, START))
                 node.query("CREATE USER root WITH PASSWORD 'word' WITH ALL PRIVILEGES")
                 node.query("CREATE USER plain WITH PASSWORD 'word'")

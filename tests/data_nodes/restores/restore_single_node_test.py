@@ -77,8 +77,11 @@ class MoveFromSingleNode(unittest.TestCase):
 
             dry_run = ("restore", "-dry-run", os.fspath(directory))
             self.assertNotIn("does not list", cluster.ctl(*dry_run).stderr)
+            cluster.must("min-replicas", "1")
             self.assertIn("Would keep only one replica of db.rp, earlier.rp, so a lost disk", cluster.must(*dry_run))
             self.assertNotIn("one replica", cluster.must(*dry_run, "-newrf", "1"))
+            cluster.must("min-replicas", "2")
+            self.assertIn("Would give db.rp, earlier.rp the cluster's minimum of replicas", cluster.must(*dry_run))
             for manifest in directory.glob("*.manifest"):
                 text = manifest.read_text()
                 edited = json.loads(text)
@@ -88,7 +91,7 @@ class MoveFromSingleNode(unittest.TestCase):
                               cluster.ctl(*dry_run).stderr)
                 manifest.write_text(text)
 
-            self.assertIn("Restored 2 databases", cluster.must("restore", "-newrf", "2", "-y", os.fspath(directory)))
+            self.assertIn("Restored 2 databases", cluster.must("restore", "-y", os.fspath(directory)))
             self.assertIn("docs/move_from_single_node.md", cluster.ctl(*dry_run).stderr)
             for database, count in (("db", 6 * (40 * 2 + 30 * 3)), ("earlier", 6 * 40 * 5)):
                 expected = {(row["series"], row["host"], field, row["time"]):
@@ -132,7 +135,7 @@ class MoveFromSingleNode(unittest.TestCase):
             self.assertNotIn("damaged", cluster.must("backup", "-verify", directory))
             refused = cluster.ctl("restore", "-y", directory)
             self.assertEqual((refused.returncode, refused.stderr.count("-unite")), (1, 2), refused.stderr)
-            restored = cluster.ctl("restore", "-unite", "-newrf", "2", "-y", directory)
+            restored = cluster.ctl("restore", "-unite", "-y", directory)
             self.assertEqual((restored.returncode, restored.stderr), (0, ""))
             values = kit.values_of(cluster, "db")
             self.assertEqual(shard_load.versions_in(values), load.acknowledged)

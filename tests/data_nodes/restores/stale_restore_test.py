@@ -70,7 +70,7 @@ class StaleRestore(unittest.TestCase):
         if scenario.REAL is None:
             self.skipTest("the fake has no snapshot service")
         (node,) = self.cluster.join_data(1, data_node.Settings(meta_secret=kit.INTERNAL))
-        self.cluster.create_database("db", copies=1)
+        self.cluster.create_database("db")
         node.write("db", data_node.points(4, START))
         stopped, users = threading.Event(), []
 

@@ -46,7 +46,7 @@ class Costs(unittest.TestCase):
     def begin(self):
         cluster = self.enterContext(site_kit.Cluster([EAST], [WEST]))
         cluster.form().add(*cluster.data)
-        cluster.create_database(DATABASE, 1)
+        cluster.create_database(DATABASE)
         cluster.data[0].write(DATABASE, lines(range(100)), consistency="all")
         cluster.let_the_leader_see()
         return cluster
@@ -119,8 +119,6 @@ class Costs(unittest.TestCase):
 
 class Uploads(unittest.TestCase):
     def test_a_gateway_lets_a_long_upload_cross_a_link_that_loses_packets(self):
-        if not scenario.GATEWAYS:
-            self.skipTest("it needs --gateways")
         cluster = self.enterContext(site_kit.Cluster([EAST], [EAST, THIRD], {"verify-interval": "0s"}))
         source, destination = cluster.data
         cluster.form().add(source)

@@ -49,7 +49,7 @@ class EarlyExpiry(unittest.TestCase):
                                   "INFLUXDB_META_IDLE_POLL_TIME": "0s"}
         cluster.form()
         nodes = cluster.join_data(2, dataclasses.replace(SETTINGS, tcp_tls=self_signed(cluster.root)))
-        cluster.create_database("db", 2)
+        cluster.create_database("db")
         self.write(41, 75)
         self.keep_for(30)
         self.wait_for_shards({1})
@@ -77,7 +77,7 @@ class EarlyExpiry(unittest.TestCase):
 
     def test_the_present_duration_counts_and_only_for_data_nodes(self):
         self.cluster = self.enterContext(kit.Cluster(1))
-        (node,) = self.cluster.begin(1, 1, SETTINGS)
+        (node,) = self.cluster.begin(1, settings=SETTINGS)
         self.cluster.let_the_leader_see()
         self.write(1, 10)
         for days in (0, 30):

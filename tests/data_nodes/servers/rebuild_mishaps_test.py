@@ -69,8 +69,8 @@ class Mishaps(unittest.TestCase):
         self.assertLess(max(old.shards("c")), 100, "a cluster's own backup needs no gap")
 
     def test_the_plan_warns_of_a_new_split_and_its_remedy_works(self):
-        _, directory = self.old_cluster()
-        new = self.new_cluster(2)
+        old, _ = self.old_cluster()
+        directory, new = kit.back_up(old.spread()), self.new_cluster(2)
 
         def warnings():
             return new.ctl("restore", "-cluster", "-dry-run", directory).stderr

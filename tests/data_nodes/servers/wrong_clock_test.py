@@ -28,15 +28,18 @@ def clock_texts(found):
 class WrongClock(unittest.TestCase):
     @contextlib.contextmanager
     def ahead_by(self, hours):
-        """Two data nodes share 24 points in groups of one hour, with one replica. All expire within 4 hours."""
+        """The second of two nodes has the only copies of 24 points, in groups of an hour that expire within 4."""
         with kit.Cluster(1) as cluster:
             set_ahead(cluster.nodes[0], hours)
             cluster.form()
-            nodes = cluster.join_data(2, kit.QUICK)
-            nodes[0].query(f"CREATE DATABASE {DATABASE} WITH DURATION 24h REPLICATION 1 SHARD DURATION 1h NAME rp")
+            (owner,) = cluster.join_data(1, kit.QUICK)
+            owner.query(f"CREATE DATABASE {DATABASE} WITH DURATION 24h REPLICATION 1 SHARD DURATION 1h NAME rp")
+            cluster.must("min-replicas", "1", "-db", DATABASE)
             oldest = time.time_ns() - 23 * 60 * MINUTE
-            nodes[0].write(DATABASE, [f"m,s={n} v=1 {oldest + n * 5 * MINUTE}" for n in range(24)], consistency="all")
-            yield cluster, nodes
+            owner.write(DATABASE, [f"m,s={n} v=1 {oldest + n * 5 * MINUTE}" for n in range(24)])
+            (other,) = cluster.join_data(1, kit.QUICK)
+            cluster.wait_for_count(DATABASE, 24)
+            yield cluster, (other, owner)
 
     def test_a_drain_moves_the_groups_that_only_the_leader_takes_for_expired(self):
         with self.ahead_by(3) as (cluster, (staying, leaving)):
