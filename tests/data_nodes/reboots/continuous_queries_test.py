@@ -35,7 +35,7 @@ class ContinuousQueries(QuerierCase):
         self.reboot(outsider)
         self.assertEqual((self.bad_intervals(), self.gaps()), ({}, []))
 
-    def test_a_crash_of_the_holder_costs_at_most_one_interval_which_can_be_recomputed(self):
+    def test_a_crash_of_the_holder_costs_at_most_one_interval_which_the_leader_recomputes(self):
         nodes = self.begin(2)
         holder = self.holder()
         self.serving = [node for node in nodes if node is not holder]
@@ -49,14 +49,7 @@ class ContinuousQueries(QuerierCase):
         self.assertLessEqual(len(self.bad_intervals()), 1)
         (gap,) = self.gaps()
         self.assertTrue(crashed - 10 * 10**9 < gap <= crashed, (gap, crashed))
-        self.recompute()
-
-    def recompute(self):
-        """As docs/maintenance.md says."""
-        if scenario.REAL:
-            pc.wait_for("the gap is recorded", lambda: self.cluster.leader().get_json("/recompute")["gaps"], 30)
-            self.cluster.must("recompute", "-force")
-            self.assertEqual(self.bad_intervals(), {})
+        self.wait_recomputed(time.time_ns() // INTERVAL * INTERVAL)
 
     def test_a_lone_node_stops_with_a_warning_and_its_gap_is_recorded(self):
         (node,) = self.begin(1)
@@ -72,7 +65,10 @@ class ContinuousQueries(QuerierCase):
         (gap,) = pc.wait_for("the gap is recorded", self.gaps, 20, 0.5)
         self.assertTrue(stopped - 10 * 10**9 < gap <= stopped + 10**9, (gap, stopped))
         self.assertEqual(bool(self.bad_intervals()), bool(scenario.REAL))
-        self.recompute()
+        if scenario.REAL:  # With a lone node, the operator decides, as docs/maintenance.md says.
+            pc.wait_for("the gap is recorded", lambda: self.cluster.leader().get_json("/recompute")["gaps"], 30)
+            self.cluster.must("recompute", "-force")
+            self.assertEqual(self.bad_intervals(), {})
 
     def test_a_handover_that_does_not_end_delays_the_stop_by_a_minute(self):
         """The test asks once in the name of a node that does not ask by itself."""
@@ -98,8 +94,6 @@ class ContinuousQueries(QuerierCase):
 
     def test_a_holder_without_its_gateway_postpones_its_runs(self):
         holder, other = self.begin(2)
-        if not hasattr(holder, "gateway"):
-            self.skipTest("it needs --gateways")
         self.serving = [other]
         holder.gateway.kill()
         time.sleep(30)

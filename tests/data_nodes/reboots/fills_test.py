@@ -218,4 +218,5 @@ class Fills(gap_kit.GapCase):
 
 
 if __name__ == "__main__":
+    scenario.isolate()
     scenario.main()

@@ -116,9 +116,11 @@ class LoadBalancer(unittest.TestCase):
                 time.sleep(FAULT_SECONDS)
 
     def test_clients_reach_only_fit_nodes_and_need_no_meta_server(self):
-        with operator_kit.Cluster() as cluster:
-            first, second, third = cluster.begin(3)
-            first.write("db", data_node.points(12, START, DAY // 4), consistency="all")
+        # The refill lasts long enough for HAProxy to show a steady state.
+        with operator_kit.Cluster(shards={"move-grace": "10s"}) as cluster:
+            nodes = cluster.begin(3)
+            nodes[0].write("db", data_node.points(12, START, DAY // 4), consistency="all")
+            first, second, third = sorted(nodes, key=lambda node: node in cluster.shards("db")[1])
             self.start_proxy(cluster)
             self.wait_in_service(first, second, third)
             self.assert_counts()
@@ -131,7 +133,6 @@ class LoadBalancer(unittest.TestCase):
             pc.wait_for("the leader finds the loss", lambda: b"incomplete" in pc.request(
                 cluster.nodes[0].http, "GET", "/data-ready?node=" + second.tcp)[2], 60, 0.2)
             self.wait_in_service(first, third)
-            cluster.must("heal", "-y", "-wait", "2m")
             self.wait_in_service(first, second, third)
             self.assert_counts()
 

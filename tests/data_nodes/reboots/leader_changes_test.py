@@ -9,6 +9,7 @@ import collections
 import contextlib
 import dataclasses
 import http.client
+import os
 import random
 import threading
 import time
@@ -22,6 +23,8 @@ from job_kit import DATABASE, lines, numbers_on
 from scenario import START, harness, pc
 from status_kit import codes, status
 
+#: How often the host of the leader dies in one case.
+ROUNDS = int(os.environ.get("ALMANAC_ROUNDS", "20"))
 CALL_ERRORS = (OSError, http.client.HTTPException, ValueError)
 
 
@@ -83,8 +86,6 @@ class Hosts:
 
 class LeaderChanges(Hosts, unittest.TestCase):
     def begin(self, retry_seconds, others=1):
-        if not scenario.GATEWAYS:
-            self.skipTest("it needs --gateways")
         self.cluster, self.dead = self.enterContext(kit.Cluster(3)), set()
         settings = retrying_every(retry_seconds)
         self.x, self.y = self.cluster.begin(2, settings=settings)
@@ -264,10 +265,10 @@ class LeaderChanges(Hosts, unittest.TestCase):
             self.assertEqual(self.y.gateway.metrics()["shards_behind"], 0)
             time.sleep(0.05)
 
-    def test_the_host_of_the_leader_dies_just_after_a_return_twenty_times(self):
+    def test_the_host_of_the_leader_dies_just_after_a_return(self):
         self.begin(6)
         moments = random.Random(harness.SEED)
-        for number in range(20):
+        for number in range(ROUNDS):
             self.lead_on(self.sender)
             writer = self.y if number % 2 else self.sender
             for _ in range(30):  # A dead connection would send the next write to a queue.
@@ -287,8 +288,8 @@ class LeaderChanges(Hosts, unittest.TestCase):
 
 class ContinuousQueries(Hosts, querier_kit.QuerierCase):
     def test_they_store_every_interval_if_the_host_with_the_leader_and_the_queue_loses_power(self):
-        if not (scenario.REAL and scenario.GATEWAYS):
-            self.skipTest("it needs --nodes real and --gateways")
+        if not scenario.REAL:
+            self.skipTest("it needs --nodes real")
         self.dead = set()
         holder, sender = self.begin(2, servers=3, owners=2)
         x, y = self.cluster.data[:2]

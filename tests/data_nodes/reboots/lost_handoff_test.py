@@ -19,6 +19,7 @@ from status_kit import codes, status, wait_status
 
 #: The leader reads the statistics, but no verification ends a doubt.
 UNVERIFIED = {"verify-interval": "0s", "node-statistics": "on"}
+REBOOTS = int(os.environ.get("ALMANAC_ROUNDS", "20"))
 VOLUME_BYTES = 64 << 10
 #: The purge comes often, and finds the queue in one of the pauses that the rate limit causes.
 RATE_LIMITED = {"retry-rate-limit": 1000, "purge-interval": "2s"}
@@ -126,6 +127,9 @@ class LostHandoff(job_kit.JobCase):
             self.write_up_to(first + 100, first)
             time.sleep(0.6)
         self.assertEqual(counters_of(self.sender), {})
+        if scenario.REAL:  # The fake only pretends to have such a volume.
+            self.assertIn("disk-too-full", codes(status(self.cluster)))
+            Path(self.sender.root, "hh/other").unlink()
         self.assert_found_and_repaired()
 
     def test_a_purge_during_a_failed_delivery(self):
@@ -200,7 +204,7 @@ class LostHandoff(job_kit.JobCase):
             self.wait_obstacle(None)
         self.assertEqual(self.cluster.leader().get_json("/jobs")["jobs"], [])
 
-    def test_twenty_planned_reboots_open_no_doubt(self):
+    def test_planned_reboots_open_no_doubt(self):
         # Without verification, a doubt would stay, and so stop the next reboot.
         self.cluster = self.enterContext(kit.Cluster(1, UNVERIFIED))
         fake = {} if scenario.REAL else {"fake": {"keeps-delivered-queues": True}}
@@ -210,7 +214,7 @@ class LostHandoff(job_kit.JobCase):
         self.cluster.let_the_leader_see()
         loads = {node: shard_load.Load([node], DATABASE, late=2 * DAY, pause=0.2).__enter__() for node in nodes}
         self.addCleanup(lambda: [load.stop() for load in loads.values()])
-        for number in range(20):
+        for number in range(REBOOTS):
             node, began = nodes[number % 3], time.monotonic()
             done = self.cluster.ctl("maintenance", "start", node.tcp, "-delay", "1s", timeout=300)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)

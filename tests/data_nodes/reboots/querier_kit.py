@@ -29,7 +29,6 @@ class QuerierCase(unittest.TestCase):
         for server in cluster.nodes:
             server.environment["INFLUXDB_META_LEASE_DURATION"] = lease
         cluster.form()
-        pc.wait_for("the placement is stored", lambda: not cluster.ctl("placement", "together").returncode, 30, 0.5)
         self.serving = cluster.join_data(owners or count, settings)
         cluster.create_database("db", len(self.serving))
         self.serving[0].write("db", downsample_kit.line(), consistency="all")
@@ -89,6 +88,11 @@ class QuerierCase(unittest.TestCase):
         for _ in range(2):
             self.assertEqual(len(data_node.continuous_query_runners(self.serving, 60)), 1)
         return self.compare_results(end) if scenario.REAL else {}
+
+    def wait_recomputed(self, end):
+        """The leader recomputes the results before `end` by itself. The fake computes none."""
+        if scenario.REAL:
+            pc.wait_for("the results are recomputed", lambda: not self.compare_results(end), 120, 2)
 
     def compare_results(self, end):
         bad = downsample_kit.bad_intervals(

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """With the shipped settings, a node that returns gets its handoff at the sender's next retry.
 
-Two pairs of real nodes with TLS take the same writes. The control has a node's defaults. The test prints the figures of
-docs/data_nodes.md, but judges only counts.
+Two pairs of real nodes with TLS take the same writes. The control has a node's defaults, and no gateways. The test
+prints the figures of docs/internals/benchmarks.md, but judges only counts.
 """
 import concurrent.futures
 import dataclasses
@@ -32,6 +32,7 @@ class Pair:
         # The monitor's writes would connect the pairs. Tracing logs each connection.
         extra = {**settings.extra, "monitor": {"store-enabled": False},
                  "coordinator": {**settings.extra.get("coordinator", {}), "cluster-tracing": True}}
+        cluster.uses_gateways = name == "shipped"
         self.sender, self.target = cluster.join_data(2, dataclasses.replace(settings, extra=extra))
         cluster.create_database(name)
         cluster.must("placement", "together", "-db", name, "-on", f"{self.sender.tcp},{self.target.tcp}")
@@ -85,7 +86,6 @@ class QuickReturn(unittest.TestCase):
         files = self_signed(cluster.root)
         cluster.nodes[0].settings = {"https-ca-certificate": files[0], "data-use-tls": True}
         cluster.form()
-        pc.wait_for("the placement is stored", lambda: not cluster.ctl("placement", "together").returncode, 30, 0.5)
         self.pairs = [Pair(cluster, name, dataclasses.replace(settings, tcp_tls=files, index="tsi1"))
                       for name, settings in VARIANTS.items()]
         cluster.let_the_leader_see()

@@ -6,7 +6,6 @@ import datetime
 import re
 import time
 
-import downsample_kit
 import scenario
 from downsample_kit import INTERVAL
 from querier_kit import SETTINGS, QuerierCase
@@ -57,11 +56,7 @@ class RareRuns(QuerierCase):
         holder.kill()
         self.assertTrue(data_node.continuous_query_runners(self.serving, 130))
         self.assertEqual(self.gaps(), [since * SECOND])
-        if scenario.REAL:
-            end = time.time_ns() // INTERVAL * INTERVAL
-            where = f"WHERE time >= {since * SECOND // INTERVAL * INTERVAL} AND time < {end} "
-            self.serving[0].query(downsample_kit.SELECT.format(policy="rp", where=where), "db")
-            self.assertEqual(self.compare_results(end), {})
+        self.wait_recomputed(time.time_ns() // INTERVAL * INTERVAL)
 
 
 if __name__ == "__main__":

@@ -6,7 +6,8 @@
 The test has network and mount namespaces of its own. Each host is a local address with a name in /etc/hosts, and a
 script stands in for ssh. Only real data nodes serve HTTPS, so the test needs them.
 
-With --gateways, the database is spread, each gateway reboots with its host, and no count may lack a point.
+Each gateway reboots with its host, and no count may lack a point. ALMANAC_DOWNTIME sets the seconds of a data node's
+long reboot, and ALMANAC_ROUNDS the number of loops with quick ones.
 """
 import concurrent.futures
 import contextlib
@@ -41,8 +42,10 @@ from tls_test import Authority  # noqa: E402
 
 METAS, DATAS, BALANCER = ("meta1", "meta2", "meta3"), ("data1", "data2", "data3"), "lb"
 SECRET, USER, PASSWORD = "the secret of the whole cluster", "admin", "the password of the admin"
-#: A data node stays down for longer than the lease for continuous queries lasts, and its handoff backs off fully.
-DOWNTIME = dict.fromkeys(METAS, 60) | dict.fromkeys(DATAS, 180)
+#: By default, that is longer than the lease for continuous queries lasts, and the node's handoff backs off fully.
+DATA_DOWNTIME = int(os.environ.get("ALMANAC_DOWNTIME", "180"))
+DOWNTIME = dict.fromkeys(METAS, DATA_DOWNTIME // 3) | dict.fromkeys(DATAS, DATA_DOWNTIME)
+ROUNDS = int(os.environ.get("ALMANAC_ROUNDS", "3"))
 #: A host is up while the file with its boot id exists.
 SSH = """#!/bin/sh
 case $2 in
@@ -85,8 +88,8 @@ class Client(threading.Thread):
 
     def __init__(self):
         super().__init__(daemon=True)
-        self.epoch, self.acknowledged, self.before_loop, self.counts = time.time_ns(), 0, 0, 0
-        self.failures, self.short_at, self.ending = [], [], threading.Event()
+        self.epoch, self.acknowledged, self.before_loop = time.time_ns(), 0, 0
+        self.failures, self.ending = [], threading.Event()
 
     def run(self):
         while not self.ending.wait(0.2):
@@ -103,17 +106,14 @@ class Client(threading.Thread):
         self.acknowledged += 10
         old, every = (result["series"][0]["values"][0][1] if "series" in result else 0 for result in query(
             f"SELECT count(v) FROM m WHERE time < {self.epoch + before_loop}; SELECT count(v) FROM m"))
-        self.counts += 1
         if old != before_loop:
             raise ValueError(f"counted {old} of the {before_loop} points from before the loop")
-        if every < settled and scenario.GATEWAYS:
-            raise ValueError(f"counted {every} of {settled} points")
         if every < settled:
-            self.short_at.append(time.monotonic())
+            raise ValueError(f"counted {every} of {settled} points")
 
 
 class Reboot(unittest.TestCase):
-    downtime, index = DOWNTIME, "tsi1"
+    downtime, index, is_spread = DOWNTIME, "tsi1", False
 
     def start_cluster(self):
         hosts = [(f"10.77.0.{at}", name) for at, name in enumerate((*METAS, *DATAS, BALANCER), 1)]
@@ -131,8 +131,8 @@ class Reboot(unittest.TestCase):
             pc.wait_for(f"{name} listens", lambda name=name: pc.request(name + ":8091", "GET", "/live")[0] == 200)
             cluster.add_meta(self.hosts[name])
         cluster.must("user", "create", USER, "-as-admin")
-        rule = "spread" if scenario.GATEWAYS else "together"
-        pc.wait_for("the placement is stored", lambda: not cluster.ctl("placement", rule, "-force").returncode, 30, 0.5)
+        if self.is_spread:
+            cluster.spread()
         self.hosts |= {name: self.start_data_node(name) for name in DATAS}
         for node in cluster.data:
             pc.wait_for(f"{node.name} listens", node.status, 30, 0.1)
@@ -144,8 +144,7 @@ class Reboot(unittest.TestCase):
             "https-enabled": True, "https-certificate": certificate, "https-private-key": key, "data-use-tls": True,
             "https-ca-certificate": self.authority.file, "auth-enabled": True, "internal-shared-secret": SECRET})
         server.headers = auth_test.bearer(SECRET, seconds=3600)
-        server.environment = {"INFLUXDB_SHARDS_DEBUG_USER": USER, "INFLUXDB_SHARDS_DEBUG_PASSWORD": PASSWORD,
-                              "INFLUXDB_SHARDS_AUTO_REFILL": "true"}
+        server.environment = {"INFLUXDB_SHARDS_DEBUG_USER": USER, "INFLUXDB_SHARDS_DEBUG_PASSWORD": PASSWORD}
         return server.start(wait=False)
 
     def start_data_node(self, name):
@@ -175,13 +174,13 @@ class Reboot(unittest.TestCase):
                 order.unlink()
                 (folder / order.stem).unlink()
                 self.hosts[order.stem].stop()
-                if scenario.GATEWAYS and order.stem in DATAS:
+                if order.stem in DATAS:
                     self.hosts[order.stem].gateway.stop()
                 time.sleep(self.downtime[order.stem])
                 (folder / order.stem).write_text(uuid.uuid4().hex)
                 self.hosts[order.stem].start(wait=False)
                 give_priority(self.hosts[order.stem].process.pid)
-                self.booted_at[order.stem] = time.monotonic()
+                self.booted.append(order.stem)
 
     def run_loop(self, change=lambda commands: commands):
         folder, ending = self.root / "hosts", threading.Event()
@@ -190,7 +189,7 @@ class Reboot(unittest.TestCase):
             (folder / name).write_text(uuid.uuid4().hex)
         (self.root / "ssh").write_text(SSH)
         (self.root / "ssh").chmod(0o755)
-        self.booted_at = {}
+        self.booted = []
         hosts = threading.Thread(target=self.serve_reboots, args=(folder, ending))
         blocks = shell_blocks.extract(Path(scenario.ROOT, "docs/maintenance.md").read_text(), "Reboot every host")
         programs = {"ssh": str(self.root / "ssh"), "influxd-ctl": os.path.join(self.cluster.bin_dir, "influxd-ctl")}
@@ -208,14 +207,7 @@ class Reboot(unittest.TestCase):
         with self.assertRaisesRegex(AssertionError, "must not stop: .*" + cause):
             self.run_loop(lambda commands: f'nodes="{nodes}"' if commands.startswith("nodes=")
                           else commands.replace("start $node", "start $node -wait 10s"))
-        self.assertEqual(self.booted_at, {})
-
-    def print_gaps(self, client):
-        for name, booted_at in self.booted_at.items():
-            short = [at - booted_at for at in client.short_at if 0 <= at - booted_at < DOWNTIME[name]]
-            print(f"{name}: {len(short)} counts lacked newer points" +
-                  (f", from {short[0]:.1f} s to {short[-1]:.1f} s after its start" if short else ""), file=sys.stderr)
-        print(f"{client.acknowledged} points; {len(client.short_at)} of {client.counts} counts short", file=sys.stderr)
+        self.assertEqual(self.booted, [])
 
     def assert_downsampled(self, start):
         def rows(statement):
@@ -264,8 +256,7 @@ class Reboot(unittest.TestCase):
 
         def look():
             done = self.cluster.ctl("-o", "json", "status", bind=",".join(node.http for node in self.cluster.nodes))
-            if done.returncode > 1 or (done.returncode
-                                       and status_kit.accepting_splits(json.loads(done.stdout))["reasons"]):
+            if done.returncode:
                 warnings.append(f"{time.strftime('%X')} {json.loads(done.stdout).get('reasons', done.stdout)}")
         with self.repeating(look, 0.5):
             yield
@@ -275,25 +266,25 @@ class Reboot(unittest.TestCase):
         (lease,) = self.cluster.leader().get_json("/leases")["leases"]
         return self.hosts[lease["address"].split(":")[0]]
 
-    def test_quick_reboots_under_bursts_change_no_result(self):
+    def test_quick_reboots_under_bursts_change_no_result_of_a_spread_database(self):
         def burst():
             with concurrent.futures.ThreadPoolExecutor(30) as writers:
                 list(writers.map(lambda number: request("/write", f"burst,n={number} v=1", db="db"), range(30)))
 
-        def is_ok_but_for_gaps(found):
-            """Without gateways, the operator decides on a pause's gap. It is listed once its intervals have ended."""
-            is_accepted = "Nothing to do" in self.cluster.must("recompute", "-accept")
-            return is_accepted and found["verdict"] == "ok" and time.monotonic() > resumed + 45
-        self.downtime = dict.fromkeys(DOWNTIME, 10)
+        def is_recomputed(found):
+            """The gap of a pause is listed once its intervals have ended."""
+            return (time.monotonic() > resumed + 45 and found["verdict"] == "ok"
+                    and not self.cluster.leader().get_json("/recompute")["gaps"])
+        self.downtime, self.index, self.is_spread = dict.fromkeys(DOWNTIME, 10), "inmem", True
         client, first_interval = self.begin()
-        for _ in range(3):
+        for _ in range(ROUNDS):
             holder = self.holder()
             holder.pause()
             time.sleep(15)
             holder.resume()
             resumed = time.monotonic()
             self.cluster.must("maintenance", "end", holder.tcp)
-            status_kit.wait_status(self.cluster, "the cluster is ok", is_ok_but_for_gaps, 90, 1)
+            status_kit.wait_status(self.cluster, "the cluster is ok", is_recomputed, 90, 1)
             self.assertIs(self.holder(), holder)
             # The pause is not planned, so it may delay or fail a write beyond the end of its interval.
             client.failures.clear()
@@ -303,35 +294,23 @@ class Reboot(unittest.TestCase):
                     self.assertEqual(self.cluster.ctl("maintenance", action, holder.tcp, timeout=200).returncode, 0)
                 last = self.holder().name
                 print(self.run_loop(), file=sys.stderr)
-            self.assertEqual((list(self.booted_at)[-1], client.failures), (last, []))
+            self.assertEqual((self.booted[-1], client.failures), (last, []))
             self.assert_downsampled(first_interval)
             self.assertEqual(query(f"SELECT count FROM counts LIMIT {len(stored[0]['series'][0]['values'])}"), stored)
-        self.assertNotIn("continuous-query.recompute", self.cluster.must("events"))
-
-    def test_quick_reboots_behind_gateways(self):
-        if not scenario.GATEWAYS:
-            self.skipTest("it needs --gateways")
-        self.downtime, self.index = dict.fromkeys(DOWNTIME, 10), "inmem"
-        self.assert_reboots_unnoticed()
+        self.assertNotRegex(self.cluster.must("events"), r"continuous-query\.recompute\b")
         self.assertGreater(sum(gateway.refusals("behind") for gateway in self.cluster.gateways), 0)
 
-    def assert_reboots_unnoticed(self):
+    def test_every_host_reboots_unnoticed_and_a_second_failure_stops_the_loop(self):
         client, first_interval = self.begin()
         last = self.holder().name
         with self.expecting_no_warning():
             print(self.run_loop(), file=sys.stderr)
-        self.print_gaps(client)
-        self.assertEqual(list(self.booted_at), sorted(self.hosts, key=lambda name: name == last))
+        self.assertEqual(self.booted, sorted(self.hosts, key=lambda name: name == last))
         self.assertEqual(client.failures, [])
         self.assert_downsampled(first_interval)
-        return client
-
-    def test_every_host_reboots_unnoticed_and_a_second_failure_stops_the_loop(self):
-        client = self.assert_reboots_unnoticed()
         client.before_loop = client.acknowledged - 10
 
-        owners, *others = {tuple(sorted(node.tcp for node in nodes)) for nodes in self.cluster.shards("db").values()}
-        self.assertEqual(bool(others), scenario.GATEWAYS)
+        (owners,) = {tuple(sorted(node.tcp for node in nodes)) for nodes in self.cluster.shards("db").values()}
         self.cluster.must("maintenance", "start", owners[1])
         self.hosts[owners[1].split(":")[0]].stop()
         self.assertEqual(self.cluster.ctl("maintenance", "end", owners[1], "-wait", "0").returncode, 1)

@@ -160,33 +160,22 @@ class OnRequest(gap_kit.GapCase):
         self.follow(reason["commands"][0])
         self.assert_complete()
 
-    def remove_gateways(self):
-        for node in self.cluster.data:
-            node.stop()
-            node.gateway.remove()
-            node.gateway.start = lambda: None
-            node.start()
-        pc.wait_for("no handoff is queued", lambda: not any(node.handoff_queues() for node in self.cluster.data), 30)
-
-    def test_without_gateways_no_node_recomputes_from_the_shards_of_another(self):
-        node, _ = self.begin(2)
-        self.cluster.must("placement", "spread", "-force")
-        self.cluster.must("min-replicas", "1")
-        node.query("CREATE DATABASE split WITH REPLICATION 1")
-        node.write("split", [f"m,s={number} v=1i" for number in range(20)])
-        node.query("CREATE CONTINUOUS QUERY q ON split BEGIN "
-                   "SELECT count(v) INTO counts FROM m GROUP BY time(1s) fill(0) END", "split")
-        self.remove_gateways()
-        done = self.cluster.ctl("recompute", "-db", "split", "-start", "1m", "-force", "-wait", "10s")
-        self.assertEqual((done.returncode, "owns all of its source" in done.stdout), (1, True), done)
-
-    def test_without_gateways_it_only_warns(self):
-        self.begin(2)
-        self.remove_gateways()
+    def test_without_gateways_it_only_warns_and_no_node_recomputes_from_the_shards_of_another(self):
+        nodes = self.begin(2, keys={"expect-gateways": "false"})
+        for node in nodes:
+            node.restart_with_gateway(False)
+        pc.wait_for("no handoff is queued", lambda: not any(node.handoff_queues() for node in nodes), 30)
         reason = self.cause_gap("sum(v)")
         self.assertIn("no gateway", reason["text"])
         self.follow(reason["commands"][0])
         self.assert_complete()
+
+        self.cluster.spread().create_database("split", 1)
+        nodes[0].write("split", [f"m,s={number} v=1i" for number in range(20)])
+        nodes[0].query("CREATE CONTINUOUS QUERY q ON split BEGIN "
+                       "SELECT count(v) INTO counts FROM m GROUP BY time(1s) fill(0) END", "split")
+        done = self.cluster.ctl("recompute", "-db", "split", "-start", "1m", "-force", "-wait", "10s")
+        self.assertEqual((done.returncode, "owns all of its source" in done.stdout), (1, True), done)
 
     def test_it_needs_the_debug_user_where_nodes_authenticate(self):
         nodes = self.begin(2)
@@ -209,4 +198,5 @@ class OnRequest(gap_kit.GapCase):
 
 
 if __name__ == "__main__":
+    scenario.isolate()
     scenario.main()

@@ -1,6 +1,9 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""No client that obeys /data-ready reads the stale copy of an owner that has been away. The nodes have gateways."""
+"""No client that obeys /data-ready reads the stale copy of an owner that has been away.
+
+ALMANAC_MINUTES sets the length of the healthy run; the default is 10.
+"""
 import dataclasses
 import os
 import shutil
@@ -14,6 +17,8 @@ import volume_kit
 from job_kit import DATABASE, lines
 from scenario import data_node, pc
 
+HEALTHY_SECONDS = 60 * float(os.environ.get("ALMANAC_MINUTES", "10"))
+
 
 class Case(gateway_kit.GatewayCase):
     def begin_with_asker(self, **settings):
@@ -23,7 +28,6 @@ class Case(gateway_kit.GatewayCase):
         servers = ",".join(server.http for server in self.cluster.nodes)
         self.enterContext(mock.patch.dict(os.environ, INFLUXD_GATEWAY_META_SERVERS=servers))
         self.asker = self.add()
-        pc.wait_for("the placement is stored", lambda: not self.cluster.ctl("placement", "together").returncode, 30)
         self.cluster.create_database(DATABASE, 2)
 
     def add_owners(self):
@@ -112,11 +116,11 @@ class Returns(Case):
 
 
 class Healthy(Case):
-    def test_a_busy_cluster_keeps_every_node_ready_for_ten_minutes(self):
+    def test_a_busy_cluster_keeps_every_node_ready(self):
         self.form(dataclasses.replace(shipped_kit.SETTINGS, index="tsi1"), volume_kit.REFILLING, 3)
         nodes = self.cluster.join_data(4, self.settings)
         self.cluster.create_database(DATABASE, 2)
-        load, deadline = self.cluster.load(nodes, 10), time.monotonic() + 600
+        load, deadline = self.cluster.load(nodes, 10), time.monotonic() + HEALTHY_SECONDS
         with load:
             while time.monotonic() < deadline:
                 for node in nodes:

@@ -36,12 +36,10 @@ def text_of(cluster):
 
 class ThreeHosts(Hosts, unittest.TestCase):
     def begin(self, retry_seconds=RETRY_SECONDS):
-        if not (scenario.REAL and scenario.GATEWAYS):
-            self.skipTest("it needs --nodes real and --gateways")
+        if not scenario.REAL:
+            self.skipTest("it needs --nodes real")
         self.cluster, self.dead = self.enterContext(kit.Cluster(3)), set()
-        self.cluster.form()
-        pc.wait_for("the placement is stored", lambda: not self.cluster.ctl("placement", "spread", "-force").returncode,
-                    30, 0.5)
+        self.cluster.form().spread()
         settings = dataclasses.replace(retrying_every(retry_seconds), continuous_query_interval="1s")
         self.x, self.y, self.off = self.cluster.join_data(3, settings)
         self.cluster.let_the_leader_see()  # Earlier results would precede the gateways' first reports of deletes.
@@ -232,8 +230,8 @@ class TwoNodes(querier_kit.QuerierCase):
         return {row["time"]: row["count"] for row in self.serving[0].query("SELECT count FROM resampled", "db")}
 
     def lose_one_node(self, survivor_has_lease):
-        if not (scenario.REAL and scenario.GATEWAYS):
-            self.skipTest("it needs --nodes real and --gateways")
+        if not scenario.REAL:
+            self.skipTest("it needs --nodes real")
         holder, other = self.begin(2, lease="10s")
         x, off = (holder, other) if survivor_has_lease else (other, holder)
         holder.query(f"CREATE CONTINUOUS QUERY resampled ON db RESAMPLE FOR {RESAMPLE_SECONDS}s BEGIN "

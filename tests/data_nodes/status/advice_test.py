@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The advice of `status`: one cause for one fault, and commands that work when an operator pastes them."""
 import os
-import re
 import subprocess
 from pathlib import Path
 
@@ -25,9 +24,7 @@ class Advice(job_kit.JobCase):
         """What an operator sees whose flags include a path that a shell would split."""
         secret = Path(self.cluster.root, "the operator's secret")
         secret.write_text("not needed here")
-        shown = self.cluster.ctl("-secret-file", str(secret), "status", *flags).stdout
-        # These scenarios spread their databases on purpose.
-        return re.sub(r"(?im)^warning: the shards of databases? .*\n(?:  .*\n)*", "", shown)
+        return self.cluster.ctl("-secret-file", str(secret), "status", *flags).stdout
 
     def paste(self, command):
         """Runs the line in a shell, and confirms. Only a heal may fail, after it has started what it can."""
@@ -39,11 +36,13 @@ class Advice(job_kit.JobCase):
     def test_two_lost_nodes_are_one_cause_whose_commands_repair_the_cluster(self):
         self.begin(2, {"move-grace": "500ms"})
         nodes = self.cluster.data + [self.add(), self.add()]
-        self.cluster.create_database("single", 1)
-        for day in range(4):
-            nodes[0].write(DATABASE, lines(range(10), day), consistency="all")
-        nodes[0].write("single", lines(range(64)), consistency="all")
         lost = nodes[1:3]
+        self.cluster.spread().create_database("single", 1)  # A group must outlive the owners of one of its shards.
+        for day in range(1, 20):
+            nodes[0].write(DATABASE, lines(range(10), day), consistency="all")
+            if set(lost) in map(set, self.cluster.shards(DATABASE).values()):
+                break
+        nodes[0].write("single", lines(range(64)), consistency="all")
         for node in lost:
             node.kill()
         found = wait_status(self.cluster, "both are down",
@@ -113,6 +112,7 @@ class Advice(job_kit.JobCase):
             source.write(DATABASE, lines(range(1000), day))
         source.write(DATABASE, job_kit.bulk(20))   # The last move outlasts the test.
         destination = self.add()
+        self.cluster.spread()  # The estimate needs a finished task, and the shards of a whole database finish at once.
         self.cluster.must("drain", source.tcp, "-y")
 
         def seconds_left():

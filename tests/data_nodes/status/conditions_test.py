@@ -12,7 +12,7 @@ import scenario
 from job_kit import DATABASE, bulk, lines, numbers_on
 from scenario import data_node, pc
 from status_kit import codes, status, wait_status
-from volume_kit import REFILLING, VolumeCase, mount
+from volume_kit import NO_REFILL, REFILLING, VolumeCase, mount
 
 
 class Conditions(VolumeCase):
@@ -50,13 +50,13 @@ class Conditions(VolumeCase):
             self.assertEqual(code, 1, output)
             self.cluster.let_the_leader_see()
         dead.start()
-        self.cluster.let_the_leader_see()
-        self.cluster.must("heal", *kit.TO_THE_END)
+        self.assert_ends(self.wait_for_job())
         self.assert_only_on([dead, emptied], range(1010))
 
     def test_the_dry_run_accepts_a_dead_owner_that_the_command_removes(self):
         dead, _ = self.begin(2)
         wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok")
+        self.succeeds(self.maintenance("start", dead))  # After an unplanned stop, its last minute would need -force.
         dead.stop()
         planned = self.cluster.must("remove-data", "-dry-run", dead.tcp)
         self.assertIn("leave the node's files in place: it does not respond", planned)
@@ -67,8 +67,9 @@ class Conditions(VolumeCase):
         (owner,) = self.begin(1)
         owner.write(DATABASE, "m v=1i")
         hung = self.add()
+        self.cluster.spread()  # Otherwise new groups go only to the home.
         hung.write_shard(DATABASE, 1, lines([0]))
-        upload = hung.upload(1)  # It never ends.
+        upload = hung.upload(1, hung.gateway.to_node)  # The gateway would end it.
         self.addCleanup(upload.__enter__().close)
         self.addCleanup(hung.kill)
         wait_status(self.cluster, "it hangs", lambda found: "data-node-hung" in codes(found), 90)
@@ -106,6 +107,7 @@ class Conditions(VolumeCase):
         for day in range(1, 4):
             source.write(DATABASE, lines(range(1000), day))
         marked = self.add()
+        self.cluster.spread()  # A rebalance leaves the only database on its home.
         self.succeeds(self.maintenance("start", marked))
         _, plan = self.ctl("rebalance", *kit.TO_THE_END)
         self.assertEqual(self.cluster.owned_by(marked), set(), plan)
@@ -154,7 +156,7 @@ class Conditions(VolumeCase):
         self.succeeds(self.maintenance("start", second))
 
     def test_heal_at_once_after_a_start_refills_every_shard(self):
-        kept, emptied = self.begin(2)
+        kept, emptied = self.begin(2, NO_REFILL)
         kept.write(DATABASE, lines(range(1000), day=1), consistency="all")
         for written in (1010, 1020, 1030):
             self.cluster.let_the_leader_see()
@@ -229,7 +231,6 @@ class Conditions(VolumeCase):
 
     def test_the_advice_for_a_database_that_outgrows_its_home_works(self):
         (home,) = self.begin(1)
-        self.cluster.must("placement", "together")
         for day in range(1, 7):
             home.write(DATABASE, bulk(day)[:100])
             home.flush_shard(day + 1)
@@ -241,10 +242,7 @@ class Conditions(VolumeCase):
         self.assertNotIn("add a node and rebalance", cause["advice"])
         self.assertRegex(cause["advice"], "quer(y|ies)", "the price of spreading")
         steps = [line.split()[1:] for line in cause["commands"]]
-        spreading = [["placement", "spread", "-db", DATABASE], ["rebalance", "-db", DATABASE]]
-        self.assertEqual(steps[1:], spreading if scenario.GATEWAYS else [])
-        if not scenario.GATEWAYS:
-            steps += [[*spreading[0], "-force"], spreading[1]]
+        self.assertEqual(steps[1:], [["placement", "spread", "-db", DATABASE], ["rebalance", "-db", DATABASE]])
         for words in steps:
             self.cluster.must(*words, *(kit.TO_THE_END if words[0] == "rebalance" else ()))
         self.wait_ok()

@@ -26,11 +26,14 @@ class UnflushedCopies(job_kit.JobCase):
         for index, command in itertools.product(job_kit.INDEXES, ("backup", "usage", "repair")):
             with self.subTest(index=index, command=command):
                 nodes = self.begin(2, index=index)
-                for node in nodes:
+                for node in nodes:  # After an unplanned restart, a fill would be the first to read the copy.
+                    self.cluster.must("maintenance", "start", node.tcp, "-delay", "0s")
                     disk_kit.restart(node)
+                    self.cluster.must("maintenance", "end", node.tcp, "-delay", "0s")
                 self.cluster.let_the_leader_see()
                 for node in nodes:
                     write_to_all(node, range(1000, 1010))
+                    self.assertEqual(disk_kit.files_of(node, DATABASE, 1, ".tsm"), [])
                 before, is_over = [node.log_writes(1) for node in nodes], threading.Event()
 
                 def write(node=nodes[0], is_over=is_over):

@@ -29,6 +29,7 @@ class Case(IncidentCase):
         return " ".join((done.stdout + done.stderr).split())
 
     def set_factor(self, copies):
+        self.cluster.must("min-replicas", str(copies), "-db", DATABASE)
         self.cluster.write_command("UpdateRetentionPolicy", Database=DATABASE, Name="rp", ReplicaN=copies)
 
 

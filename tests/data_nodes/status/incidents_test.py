@@ -11,7 +11,7 @@ import restore_kit
 import scenario
 import volume_kit
 from ending_kit import IncidentCase, covers
-from job_kit import DATABASE, bulk, lines
+from job_kit import DATABASE, bulk, is_receiving, lines
 from scenario import START, pc
 from status_kit import note, note_codes
 
@@ -61,7 +61,7 @@ class Nodes(IncidentCase):
     def test_a_node_hangs(self):
         kept, hung = self.begin(2)
         kept.write(DATABASE, NEW, consistency="all")
-        with contextlib.suppress(OSError), hung.upload(1):
+        with contextlib.suppress(OSError), hung.upload(1, hung.gateway.to_node):  # The gateway would end it.
             self.assertIn("restart it", self.operator.sees("data-node-hung", seconds=90)["causes"][0]["advice"])
             hung.kill()
         hung.start()
@@ -130,14 +130,17 @@ class Disks(IncidentCase):
 
     @covers("data-node-full")
     def test_a_copy_meets_a_full_disk(self):
-        (source,) = self.begin(1)
+        """The disk fills during the copy, because no plan chooses a node whose gateway reports too little space."""
+        (source,) = self.begin(1, {"merge-read-rate": "250000"})
         source.write(DATABASE, bulk())
         values = source.read_shard(DATABASE, 1)
         full = self.add(has_small_disk=True)
         self.cluster.let_the_leader_see()
-        disk_kit.leave_free(full, 700_000)
         self.cluster.write_command("UpdateRetentionPolicy", Database=DATABASE, Name="rp", ReplicaN=2)
-        self.assertEqual(self.cluster.ctl("heal", "-y", "-wait", "2m", timeout=150).returncode, 1)
+        job = self.start("heal")
+        pc.wait_for("the upload begins", lambda: is_receiving(full), 60)
+        disk_kit.fill(full)
+        self.assert_ends(job, "refused", 120)
         self.operator.sees("data-node-full")
         disk_kit.restart(full, lambda: disk_kit.free(full))
         self.finish(values)
@@ -198,6 +201,7 @@ class Replicas(IncidentCase):
     def test_a_database_has_one_replica_on_two_nodes(self):
         (first,) = self.begin(1)
         self.add()
+        self.cluster.spread()
         later = lines(range(100), day=1)
         first.write(DATABASE, later)
         (statement,) = note(self.operator.sees("single-replica", "databases-split"), "single-replica")["statements"]

@@ -18,8 +18,9 @@ class ReplicaHealth(unittest.TestCase):
         with scenario.Cluster(settings={"gossip-frequency": "250ms"}) as cluster:
             alive, dead = cluster.form().join_data(2)
             # The factor 3 exceeds the number of nodes, which is no fault.
-            for name, copies in (("one", 1), ("three", 3)):
+            for name, copies, home in (("kept", 1, alive), ("one", 1, dead), ("three", 3, alive)):
                 cluster.create_database(name, copies)
+                cluster.must("placement", "together", "-db", name, "-on", home.tcp)
                 alive.write(name, data_node.points(20, scenario.START), consistency="all")
             faults = json.loads(cluster.must("-o", "json", "show-shards", "-m"))
             self.assertEqual((faults["total"], faults["shards"]), (3, []))

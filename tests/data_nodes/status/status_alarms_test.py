@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Real nodes behind gateways cause no false alarm, and no fault of theirs goes unreported."""
+"""Real nodes and their gateways cause no false alarm, and no fault of theirs goes unreported."""
 import concurrent.futures
 import dataclasses
 import os
@@ -46,12 +46,11 @@ class Names(Case):
         server.settings["announcement-expiration"] = "10s"
         server.start()
         self.cluster.leader()
-        for host in ("data1", "data2", pc.LOOPBACK, pc.LOOPBACK):
-            (node,) = self.cluster.join_data(1, dataclasses.replace(self.settings, host=host))
-            self.addCleanup(node.gateway.remove)   # This needs the name server.
-        self.addCleanup(setattr, names, "failing", frozenset())
+        for host in ("data1", "data2", pc.LOOPBACK):
+            self.cluster.join_data(1, dataclasses.replace(self.settings, host=host))
         self.cluster.create_database(DATABASE, 3)
         self.cluster.fill(2)
+        self.add()
         lost = self.cluster.data[0]
 
         def assert_stays_unresolved():
@@ -191,7 +190,8 @@ class Drops(Case):
         self.form(kit.QUICK)
         nodes = self.cluster.join_data(3, self.settings)
         self.cluster.create_database(DATABASE, 2)
-        nodes[0].write(DATABASE, lines(range(100)), consistency="all")
+        for day in (0, 1):
+            nodes[0].write(DATABASE, lines(range(100), day), consistency="all")
         self.cluster.let_the_leader_see()
         return nodes
 
@@ -268,4 +268,5 @@ class Drops(Case):
 
 
 if __name__ == "__main__":
+    scenario.isolate()
     scenario.main()

@@ -33,6 +33,7 @@ MINUTE = 60
 #: The group of the first node's process, by which the firewall tells its packets from the server's.
 FIRST_GROUP = "4242"
 SHARD_DIRECTORY = (DATABASE, "rp", "1")
+DOUBTS = {"data-node-writes-missed", "handoff-dropped"}
 CLIENT_ERRORS = (OSError, http.client.HTTPException, data_node.RequestError)
 
 
@@ -54,10 +55,14 @@ class World:
                 stack.callback(node.kill)
             self.cluster.must("add-data", node.start().tcp)
         self.cluster.create_database(DATABASE, fault.nodes, "52w")
-        #: The time of the clients' points.
-        self.now = time.time_ns()
+        #: How far the clients' points are in the future.
+        self.lead = 0
         self.first.write(DATABASE, f"m v=1 {self.now}", consistency="all")
         self.failures = 0
+
+    @property
+    def now(self):
+        return time.time_ns() + self.lead
 
     @contextlib.contextmanager
     def clients(self):
@@ -65,7 +70,7 @@ class World:
         def run():
             for number in range(10**9):
                 try:
-                    lines = [f"m,s={each} v={number} {self.now + number}" for each in range(100)]
+                    lines = [f"m,s={each} v={number} {self.now}" for each in range(100)]
                     self.first.write(DATABASE, lines, consistency="all", timeout=3)
                     self.first.count(DATABASE, timeout=3)
                 except CLIENT_ERRORS:
@@ -122,15 +127,15 @@ def deadlock(world):
 
 
 def hold_upload(world):
-    """An upload that no job of ours sends, and that never ends. A restart of the node is the repair."""
-    upload = world.last.upload(1)
+    """An upload that no job of ours sends. It bypasses the gateway, which would end it."""
+    upload = world.last.upload(1, world.last.gateway.to_node)
     world.stack.callback(upload.__enter__().close)
     world.kept = upload
 
 
 def fill_before_new_group(world):
     disk_kit.fill(world.first)
-    world.now += 400 * DAY
+    world.lead = 400 * DAY
 
 
 def free_and_restart(world):
@@ -141,17 +146,22 @@ def free_and_restart(world):
 
 def fill_after_many_writes(world):
     """The points that the node then loses are too few to show in the size of its copy."""
-    for batch in range(20):
-        lines = [f"old,s={each % 100} v={each} {world.now + batch * 5000 + each}" for each in range(5000)]
+    for _ in range(20):
+        lines = [f"old,s={each % 100} v={each} {world.now}" for each in range(5000)]
         world.first.write(DATABASE, lines, consistency="all")
     disk_kit.fill(world.first)
 
 
-def free_restart_and_heal(world):
+def await_fill(world):
+    """The leader copies the lost points. The comparison that ends the doubt has its own schedule."""
+    pc.wait_for("the fill", lambda: world.server.get_json("/events?action=shard.fill")["events"], MINUTE, 1)
+    world.wait_until("the verification", lambda found: not codes(found) & DOUBTS, 3 * MINUTE)
+
+
+def free_restart_and_await_fill(world):
     """No handoff queue holds the writes that the node failed to store in its own copy."""
     free_and_restart(world)
-    world.wait_until("the lost points", lambda found: "replicas-incomplete" in codes(found), 2 * MINUTE)
-    world.cluster.must("heal", *kit.TO_THE_END)
+    await_fill(world)
 
 
 def restart_and_await_verification(world):
@@ -175,13 +185,10 @@ def reconnect_and_restart_sender(world):
     disk_kit.restart(world.first)
 
 
-def reconnect_and_merge(world):
+def reconnect_and_await_fill(world):
     world.undo.close()
-    found = world.wait_until("the queue drains", lambda found: "handoff-stalled" not in codes(found), MINUTE)
-    assert found["verdict"] == "warning", "the replica still lacks the dropped points"
-    world.cluster.must("entropy", "repair", "1", *kit.TO_THE_END)
-    # The repair is complete only with the next verification, which has its own schedule.
-    world.wait_until("the verification", lambda found: "handoff-dropped" not in codes(found), 3 * MINUTE)
+    world.wait_until("the queue drains", lambda found: "handoff-stalled" not in codes(found), MINUTE)
+    await_fill(world)
 
 
 def hang_http(world):
@@ -224,7 +231,7 @@ def put_back(world, *place):
 def lose_only_copy(world):
     """The disk keeps its marker. The clients continue in another shard."""
     take_away(world, *SHARD_DIRECTORY)
-    world.now += 400 * DAY
+    world.lead = 400 * DAY
     world.first.start()
 
 
@@ -271,7 +278,7 @@ FAULTS = [
     Fault("delete_deadlock", deadlock, restart_and_await_verification, "data-node-hung", culprit=None,
           needs_real_nodes=True),
     Fault("endless_upload", hold_upload, lambda w: disk_kit.restart(w.last), "data-node-hung"),
-    Fault("full_disk", fill_after_many_writes, free_restart_and_heal, "writes-failing", culprit=0,
+    Fault("full_disk", fill_after_many_writes, free_restart_and_await_fill, "writes-failing", culprit=0,
           has_small_disks=True),
     Fault("full_disk_of_the_other_owner", lambda w: disk_kit.fill(w.last), free_and_restart, "writes-failing",
           index="tsi1", has_small_disks=True),
@@ -280,10 +287,10 @@ FAULTS = [
     Fault("partition", partition, lambda w: w.undo.close(), "handoff-stalled"),
     Fault("partition_that_ends_the_retries", partition, reconnect_and_restart_sender, "handoff-stalled", lasts=200,
           handoff={"retry-max-interval": "1m"}, needs_real_nodes=True),
-    Fault("partition_with_a_full_queue", partition, reconnect_and_merge, "handoff-dropped", culprit=None, lasts=40,
-          handoff={"max-size": 20000}, needs_real_nodes=True),
-    Fault("partition_without_handoff", partition, lambda w: [w.undo.close(), w.cluster.must("heal", *kit.TO_THE_END)],
-          "writes-failing", culprit=0, handoff={"enabled": False}, needs_real_nodes=True),
+    Fault("partition_with_a_full_queue", partition, reconnect_and_await_fill, "handoff-dropped", culprit=None,
+          lasts=40, handoff={"max-size": 20000}, needs_real_nodes=True),
+    Fault("partition_without_handoff", partition, reconnect_and_await_fill, "writes-failing", culprit=0,
+          handoff={"enabled": False}, needs_real_nodes=True),
     Fault("http_ports_hang", hang_http, lambda w: w.undo.close(), "handoff-unknown", culprit=None, nodes=3),
     Fault("shard_fails_to_open", damage_shard, mend_shard, "shards-under-replicated", culprit=None),
     Fault("only_copy_lost", lose_only_copy, lambda w: put_back(w, *SHARD_DIRECTORY), "shards-lost", True, culprit=None,
@@ -316,7 +323,10 @@ class Faults(unittest.TestCase):
                 self.assertIn(fault.code, codes(found))
                 time.sleep(4)
             found = status(world.cluster)
-            is_critical = fault.is_critical or all(node["state"] == "hung" for node in found["data_nodes"])
+            is_disk_full = fault.has_small_disks and bool(scenario.REAL)  # The fake only pretends.
+            self.assertEqual("disk-too-full" in codes(found), is_disk_full)
+            is_critical = (fault.is_critical or is_disk_full
+                           or all(node["state"] == "hung" for node in found["data_nodes"]))
             self.assertEqual(found["verdict"], "critical" if is_critical else "warning")
             if fault.fails_clients:
                 self.assertGreater(world.failures, 0)

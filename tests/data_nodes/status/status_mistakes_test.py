@@ -20,6 +20,7 @@ from status_kit import note, note_codes, status, wait_status
 class Replicas(tls_kit.TlsCase):
     def test_policies_with_one_replica_are_noted_until_the_advice_is_followed(self):
         self.form(kit.QUICK, uses_tls=False)
+        self.cluster.must("min-replicas", "1")
         (first,) = self.cluster.join_data(1, data_node.Settings(quick_handoff=True, extra={
             "monitor": {"store-enabled": True, "store-interval": "1s"}}))
         pc.wait_for("_internal exists", lambda: "_internal" in first.databases(), 60, 0.3)
@@ -54,7 +55,7 @@ class Replicas(tls_kit.TlsCase):
     def test_a_type_conflict_gets_status_500_and_the_other_points_are_stored(self):
         self.form(kit.QUICK)
         nodes = self.cluster.join_data(2, self.settings)
-        self.cluster.create_database(DATABASE, 1)
+        self.cluster.create_database(DATABASE, 1)  # With two replicas, a race in an owner can give 204 instead.
         nodes[0].write(DATABASE, "m v=1i 1")
         for number, node in enumerate(nodes, 2):
             with self.assertRaisesRegex(data_node.RequestError, "^500: .*partial write: field type conflict"):
@@ -95,18 +96,15 @@ class Readers(tls_kit.TlsCase):
         pc.wait_for("the asker starts", lambda: asker.request("GET", "/ping")[0] == 204, 300, 0.5)
         self.cluster.must("add-data", asker.tcp)
         other = self.add()
-        self.cluster.create_database(DATABASE, 1)
+        self.cluster.spread().create_database(DATABASE, 1)
         for age in (3, 2, 1, 0):
             asker.write(DATABASE, [f"m,__name__=m,host={n} value={age} {time.time_ns() - age * DAY}" for n in range(8)])
         self.start_prometheus(asker)
         self.assertIn("same labelset", self.count_in_prometheus())
         self.assertGreater(set().union(*(self.last_in_flux(asker) for _ in range(5))) - {"0"}, set())
-        self.assertIn("Flux and Prometheus reads can fail or be silently wrong", str(status(self.cluster)["notes"]))
-        asker.gateway.remove()
-        found = wait_status(self.cluster, "the note offers gateways", lambda found: found["verdict"] == "ok" and (
-            "gateways prevent that, but Flux and Prometheus" in note(found, "databases-split")["text"]), 90, 1)
-        self.assertEqual(note(found, "databases-split")["commands"],
-                         ["influxd-ctl placement together", "influxd-ctl rebalance"])
+        split = note(wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok"), "databases-split")
+        self.assertIn("Flux and Prometheus reads can fail or be silently wrong", split["text"])
+        self.assertEqual(split["commands"], ["influxd-ctl placement together", "influxd-ctl rebalance"])
         self.cluster.must("placement", "together", "-db", DATABASE, "-on", other.tcp)
         self.cluster.must("rebalance", *kit.TO_THE_END)
         self.assertEqual((self.count_in_prometheus(), self.last_in_flux(asker)), ("32", {"0"}))

@@ -21,10 +21,10 @@ def metrics_of(server):
 class Proof(unittest.TestCase):
     def test_a_server_with_old_metadata_lists_no_strays(self):
         with kit.Cluster(3) as cluster:
-            (node,) = cluster.begin(1, 1)
+            (node,) = cluster.begin(1)
             behind = next(server for server in cluster.nodes[1:] if server is not cluster.leader())
             behind.stop()
-            cluster.create_database("new", 1)
+            cluster.create_database("new")
             node.write("new", data_node.points(10, START))
             for server in cluster.nodes:
                 server.kill()
@@ -38,9 +38,8 @@ class Proof(unittest.TestCase):
 
     def test_a_node_that_is_added_again_without_a_restart_is_ok(self):
         with kit.Cluster(1, QUICK) as cluster:
-            first, second = cluster.begin(2, 1)
+            first, second = cluster.begin(2)
             first.write(DATABASE, data_node.points(10, START), consistency="all")
-            cluster.must("drain", second.tcp, *kit.TO_THE_END)
             cluster.must("remove-data", second.tcp)
             pc.wait_for("it has left", lambda: not second.meta_servers() and b'"httpd"' not in second.request(
                 "GET", "/debug/vars")[1], 30, 0.2)

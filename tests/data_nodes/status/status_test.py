@@ -38,7 +38,7 @@ class Status(unittest.TestCase):
             nodes = cluster.begin(4)
             cluster.fill(3)
             found = wait_verified(cluster)
-            self.assertEqual((found["survives"], found["shards"]["verified"]), ({"servers": 1, "data_nodes": 1}, 6))
+            self.assertEqual((found["survives"], found["shards"]["verified"]), ({"servers": 1, "data_nodes": 1}, 3))
 
             first, second = cluster.shards(kit.DATABASE)[1]
             first.kill()
@@ -78,7 +78,7 @@ class Status(unittest.TestCase):
         settings = {**access_kit.SETTINGS, "announcement-expiration": "2s", "gossip-frequency": "250ms"}
         with access_kit.formed(scenario.Cluster(1, settings)) as cluster:
             nodes = cluster.join_data(2, data_node.Settings(meta_secret=access_kit.INTERNAL, announce_interval="300ms"))
-            cluster.create_database("db", 1)
+            cluster.create_database("db")
             nodes[0].write("db", data_node.points(20, START), consistency="all")
             (server,) = cluster.nodes
             server.stop()
@@ -100,6 +100,7 @@ class Status(unittest.TestCase):
         with access_kit.formed(scenario.Cluster(1, access_kit.SETTINGS)) as cluster:
             refused, dead = cluster.join_data(2, data_node.Settings(meta_secret=access_kit.INTERNAL))
             cluster.create_database("db", 1)
+            cluster.must("placement", "together", "-db", "db", "-on", refused.tcp)
             refused.write("db", data_node.points(20, START), consistency="all")
             refused.kill()
             refused.settings = dataclasses.replace(refused.settings, meta_secret="wrong")

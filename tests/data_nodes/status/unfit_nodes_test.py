@@ -162,11 +162,11 @@ class UnfitNodes(gateway_kit.GatewayCase):
         server.start()
         self.cluster.leader()
         named = self.add()
-        self.addCleanup(named.gateway.remove)   # This needs the name server.
-        self.addCleanup(setattr, names, "mode", dns_kit.ANSWERS)
-        self.cluster.join_data(3, dataclasses.replace(self.settings, host=pc.LOOPBACK))
+        self.settings = dataclasses.replace(self.settings, host=pc.LOOPBACK)
+        self.add()
         self.cluster.create_database(DATABASE, 2)
         self.cluster.fill(2)
+        self.cluster.join_data(2, self.settings)
         for names.mode, seconds in ((dns_kit.SILENT, 90), (dns_kit.FAILS, 15)):
             deadline = time.monotonic() + seconds
             while time.monotonic() < deadline:
@@ -185,4 +185,5 @@ class UnfitNodes(gateway_kit.GatewayCase):
 
 
 if __name__ == "__main__":
+    scenario.isolate()
     scenario.main()

@@ -106,7 +106,7 @@ class Usage(job_kit.JobCase):
     def test_the_list_counts_each_point_once_and_warns_of_a_filling_node(self):
         first, second = self.begin(2)
         self.add()
-        self.cluster.create_database("small", 1)
+        self.cluster.create_database("small")
         first.write(DATABASE, bulk(), consistency="all")
         self.flush_all()
         (large, small) = self.cluster.answer("usage")["databases"]

@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""The host of the first meta server goes off. `status` says what hangs on real data nodes without gateways."""
+"""The host of the first meta server goes off. `status` says what hangs, unless the gateways may refuse that host."""
 import concurrent.futures
 import time
 import unittest

@@ -26,6 +26,8 @@ class WithDefaults(unittest.TestCase):
             nodes = [cluster.join_data(1, data_node.Settings(index=index))[0] for index in job_kit.INDEXES]
             cluster.create_database(DATABASE, 2, "52w")
             whole, emptied = nodes
+            # A fill takes only recent points.
+            whole.write(DATABASE, data_node.points(1000, time.time_ns() - 600 * 10**9, 1), consistency="all")
             with shard_load.Load(nodes, DATABASE, late=0, pause=0.02) as load:
                 load.wait_for(20000, 120)
                 self.assertEqual(status(cluster)["verdict"], "ok")
@@ -39,7 +41,7 @@ class WithDefaults(unittest.TestCase):
                 pc.wait_for("the repair", lambda: re.search("automatic repair +done", cluster.must("jobs")), 120, 1)
             self.assertEqual(status(cluster)["verdict"], "ok")
             self.assertEqual(emptied.count(DATABASE, "load"), whole.count(DATABASE, "load"))
-            self.assertEqual(cluster.missing(load), {})
+            self.assertEqual((emptied.count(DATABASE), cluster.missing(load)), (1000, {}))
 
     def test_a_pause_in_the_writes_adds_no_file_on_which_a_delete_would_hang(self):
         with kit.Cluster(1) as cluster:

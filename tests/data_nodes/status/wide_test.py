@@ -87,20 +87,21 @@ class Metrics(unittest.TestCase):
             cluster.create_database("whole", 1)
             wide_kit.write_days(cluster, "whole", 1)
             (stopped,) = cluster.join_data(1, QUICK)
-            cluster.create_database("split", 1)
-            wide_kit.write_days(cluster, "split", 1)
+            cluster.create_database("away", 1)
+            cluster.must("placement", "together", "-db", "away", "-on", stopped.tcp)
+            wide_kit.write_days(cluster, "away", 1)
             stopped.kill()
             cluster.nodes[0].stop()
             cluster.nodes[0].start()
             pc.wait_for("the figures of the running node",
                         lambda: wide_kit.metrics(cluster).get('almanac_database_series{database="whole"}'), 30, 0.2)
             names = wide_kit.metrics(cluster)
-            self.assertEqual([name for name in names if "split" in name and "cluster_reason" not in name], [])
+            self.assertEqual([name for name in names if "away" in name and "cluster_reason" not in name], [])
             sizes = [name for name in names if name.startswith("almanac_data_node_bytes")]
             self.assertEqual([kept.tcp in name for name in sizes], [True])
             stopped.start()
             pc.wait_for("the figures return",
-                        lambda: wide_kit.metrics(cluster).get('almanac_database_bytes{database="split"}'), 30, 0.2)
+                        lambda: wide_kit.metrics(cluster).get('almanac_database_bytes{database="away"}'), 30, 0.2)
 
 
 if __name__ == "__main__":
