@@ -152,6 +152,9 @@ class Refills(Case):
     def test_a_volume_that_is_mounted_after_the_node_has_joined_again_is_a_stray(self):
         kept, late = self.mount_late("catch-up")
         self.assertIn("has changed its disk", self.assert_ends(1, "node-failed", 120))
+        # The refill of the old disk would keep the operator's command from the shard. A sweep can delay its start.
+        pc.wait_for("the next refill fails", lambda: [
+            job["state"] for job in self.jobs() if job["description"] == "automatic refill"] == ["failed"] * 2, 60, 0.2)
         self.assert_stray_stays(late)
         self.assertEqual(self.owners(), {kept})
         self.assertEqual(numbers_on(kept), [number for number in range(1000) if number % 8])
