@@ -11,4 +11,5 @@ almanac_test_row(real_nodes_deployed_access_test TIER real TIMEOUT 300 MAY_SKIP 
           --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:influxd-gateway>)
 almanac_test_row(node_settings_test TIER quick TIMEOUT 180 LABELS cluster
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/settings_test.py --bin $<TARGET_FILE_DIR:influxd-meta>
-          --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>)
+          --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>
+          $<TARGET_FILE:influxd-gateway>)
