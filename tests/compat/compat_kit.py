@@ -67,25 +67,51 @@ def wait_ready(node):
     return node
 
 
-def stored_absences(node):
-    """Makes the server take a snapshot, and returns the absences in it, because no response shows them."""
+def values(message, number):
+    return [value for found, _, value in wire.fields_of(message) if found == number]
+
+
+def take_snapshot(node):
+    """Returns the file of the server's new snapshot. A long command that is refused fills its log."""
     def snapshots():
         return sorted(Path(node.dir).glob("raft/snapshots/*.snap"))
-
-    def values(message, number):
-        return [value for found, _, value in wire.fields_of(message) if found == number]
     before = snapshots()
     node.execute(wire.encode_command(wire.command("DropUser", Name="f" * 70000)))
     pc.wait_for("a snapshot", lambda: snapshots() != before)
-    file, state = snapshots()[-1].read_bytes(), b""
+    return snapshots()[-1]
+
+
+def stored_records(node, *kinds):
+    """Makes the server take a snapshot, and returns its record of each kind, for what no response shows."""
+    file, state = take_snapshot(node).read_bytes(), b""
     at = int.from_bytes(file[12:16], "little")
     while size := int.from_bytes(file[at:at + 4], "little"):
         state += file[at + 8:at + 8 + size]
         at += 8 + size
-    observations, = (each for record in values(state, 2) for each in values(record, 55))
+    return [b"".join(each for record in values(state, 2) for each in values(record, kind)) for kind in kinds]
+
+
+def stored_absences(node):
+    observations, = stored_records(node, 55)
     return [{"node": values(absence, 1)[0], "left-at": values(absence, 2)[0], "returned-at": values(absence, 3)[0],
              "started": values(absence, 4)[0], "senders": [values(debt, 1)[0] for debt in values(absence, 5)]}
             for absence in values(observations, 10)]
+
+
+def stored_defaults(node):
+    """What level 13 stores and no response shows. The numbers are those of the layouts in src/wire/schema."""
+    def rows(message, number, **fields):
+        return [{name: value.decode() if isinstance(value, bytes) else value
+                 for name, field in fields.items() for value in values(each, field)}
+                for each in values(message, number)]
+    marks, rules, gaps = stored_records(node, 30, 61, 63)
+    return {"unsettled-raises": values(rules, 5),
+            "free-space": [each for each in rows(marks, 2, node=1, free=5, new_homes=6) if "free" in each],
+            "deletions": rows(gaps, 1, database=1, time=2),
+            "nodes": rows(gaps, 2, node=1, gateway=2, watched_since=3, started=5),
+            "copy-gaps": rows(gaps, 3, shard=1, source=2, target=3, until=4, since=5, stage=7, target_stopped=9),
+            "queries": rows(gaps, 4, database=1, name=2, text=3, since=4),
+            "result-gaps": rows(gaps, 5, id=1, database=2, query=3, start=4, until=5, stage=6, order=9, forced=10)}
 
 
 def compile_client(name, prefix, folder):

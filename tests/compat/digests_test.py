@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Today's replay of each recorded directory ends at the index and the digest that 0.11.0 gave for it."""
+"""Today's replay of each recorded directory ends at its pinned index and digest. The release that wrote it has
+computed them, or 0.11.0 for the releases before it."""
 import unittest
 
 from compat_kit import RELEASES, harness, recorded, stored_digests

@@ -18,15 +18,8 @@ WITHOUT_JSON = {
     "meta POST": "/execute /enlist /leave /remove /remove-meta /confirm-removal /expect-data /announce /remove-data "
                  "/copy-shard /remove-shard /restore /backups /merges /merges/claim /truncate-shards /user /role",
     "admin GET": "/ping /ui/",
+    "admin POST": "/ui/sign-out",
 }
-#: The changelog lists this break: a split database without gateways is a warning, and was a note.
-SPLIT_IS_A_WARNING = [
-    "lost_shard: meta GET /cluster-status?refresh=true: body.notes[].commands[] was string, and is missing",
-    "lost_shard: status: out.notes[].commands[] was string, and is missing",
-    "running_job: meta GET /cluster-status?refresh=true: body.notes[].commands[] was string, and is missing",
-    "running_job: status: status was 0, and is 1",
-    "running_job: status: out.notes[].commands[] was string, and is missing",
-]
 #: Set by main(). Otherwise `join` and `leave` would reach whatever listens on this machine's default ports.
 IS_ISOLATED = False
 
@@ -43,9 +36,7 @@ class LastReleaseTest(unittest.TestCase):
     def test_outputs_keep_their_shapes(self):
         old = survey.take(released.programs(released.LAST))
         new = survey.take(harness.BIN)
-        self.assertEqual(shapes.breaks(old.shapes, new.shapes), SPLIT_IS_A_WARNING)
-        self.assertEqual([key for key in new.shapes["running_job: status"] if key.startswith("out.reasons[].code=")],
-                         ["out.reasons[].code=databases-split"])
+        self.assertEqual(shapes.breaks(old.shapes, new.shapes), [])
         self.assertEqual(with_json(old.offered) - old.covered, set() if IS_ISOLATED else {"join", "leave"})
         print(f"{len(old.shapes)} outputs with {sum(map(len, old.shapes.values()))} keys and statuses")
 

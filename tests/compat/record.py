@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """record.py COMMIT: makes the fixtures in tests/compat/releases/COMMIT with that release's programs and library.
 
-Run `scripts/build_released COMMIT` first. Needs root, strace and ALMANAC_DATA_NODE.
+Run `scripts/build_released COMMIT` first. Needs root, strace, nft and ALMANAC_DATA_NODE.
 The fixtures stand for files that users have, so never record them again to make a test pass.
 """
 import json
@@ -14,10 +14,11 @@ import tarfile
 from pathlib import Path
 
 from compat_kit import (SETTINGS, call_every_function, compile_client, fixture, harness, identity_in, pc, program,
-                        released, run, stored_digests, write_journal)
+                        released, run, stored_digests, take_snapshot, write_journal)
 import command_ids
 import offered
 import record_absences
+import record_defaults
 import record_disks
 import record_doubts
 import record_jobs
@@ -25,6 +26,7 @@ import record_moves
 import record_notes
 import record_runners
 import record_turns
+import redirected_gateway
 import s3_server
 import wire
 
@@ -91,11 +93,6 @@ class Recorder:
     def snapshots(self):
         return sorted(Path(self.node.dir).glob("raft/snapshots/*.snap"))
 
-    def take_snapshot(self):
-        before = self.snapshots()
-        self.send(wire.encode_command(wire.command("DropUser", Name="f" * 70000)))
-        pc.wait_for("a snapshot", lambda: self.snapshots() != before)
-
 
 def record_files(release, cluster, client, out):
     recorder = Recorder(cluster)
@@ -103,7 +100,7 @@ def record_files(release, cluster, client, out):
     cluster.add_meta(node.start(), bind=node.http)
     recorder.fill("in_snapshot", 1)
     recorder.add_and_remove_member("guest1")
-    recorder.take_snapshot()
+    take_snapshot(node)
     recorder.add_and_remove_member("guest2")   # A join takes a snapshot too.
     snapshots = recorder.snapshots()
     recorder.fill("in_log", 2)
@@ -139,6 +136,8 @@ def write_json(release, name, value):
 def main():
     release, = sys.argv[1:]
     s3_server.leave_the_network()
+    if why_not := redirected_gateway.enter_namespace():
+        sys.exit(why_not)
     fixture(release, "").mkdir(exist_ok=True)
     harness.BIN = released.programs(release)
     with harness.Cluster(0) as cluster:
@@ -150,7 +149,7 @@ def main():
         write_json(release, "responses.json", record_jobs.record(out))
         for name, module in (("notes", record_notes), ("disks", record_disks), ("moves", record_moves),
                              ("runners", record_runners), ("turns", record_turns), ("doubts", record_doubts),
-                             ("absences", record_absences)):
+                             ("absences", record_absences), ("defaults", record_defaults)):
             write_json(release, f"{name}.json", module.record(out))
         with tarfile.open(fixture(release, "files.tar.xz"), "w:xz") as archive:
             for folder in sorted(out.iterdir()):

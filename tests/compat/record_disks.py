@@ -65,7 +65,7 @@ def record(out):
         recorder = DiskRecorder(cluster)
         try:
             cluster.must("placement", "together")
-            cluster.must("placement", "spread", "-db", "db")
+            cluster.must("placement", "spread", "-force", "-db", "db")
             recorder.fill("in_snapshot")
             snapshots = recorder.take_snapshot()
             recorder.fill("in_log")

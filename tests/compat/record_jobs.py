@@ -7,10 +7,9 @@ import shutil
 import sys
 from pathlib import Path
 
-from compat_kit import HERE, SETTINGS, pc
+from compat_kit import HERE, SETTINGS, pc, take_snapshot
 import access_kit
 import data_node
-import wire
 
 sys.path.insert(0, str(HERE.parent / "data_nodes/kits"))
 
@@ -32,12 +31,17 @@ class JobRecorder(job_kit.JobCase):
         self.cluster, self.server = cluster, cluster.nodes[0]
         self.server.http, self.server.raft = f"{HOST}:30", f"{HOST}:31"
         self.server.settings = SETTINGS
-        cluster.form()
+        self.configure()
         self.source = self.join(40)
         cluster.create_database("db", 1)
         for day in range(6):
             self.source.write("db", job_kit.lines(range(100), day))
         self.destination = self.join(42)
+
+    def configure(self):
+        """Forms the cluster. The recorder chooses the owners and starts each job, and its nodes have no gateways."""
+        self.server.environment["INFLUXDB_SHARDS_AUTO_REFILL"] = "false"
+        self.cluster.form().spread().must("min-replicas", "1")
 
     def new_node(self, port):
         node = data_node.DataNode(data_node.real_program(), f"{self.cluster.root}/data{port}",
@@ -100,18 +104,16 @@ class JobRecorder(job_kit.JobCase):
 
     def take_snapshot(self):
         """Returns the files of the snapshots afterwards."""
-        before = self.snapshots()
-        self.server.execute(wire.encode_command(wire.command("DropUser", Name="f" * 70000)))
-        pc.wait_for("a snapshot", lambda: self.snapshots() != before)
+        take_snapshot(self.server)
         return self.snapshots()
 
-    def responses(self):
+    def responses(self, restore_ids=(1, 2)):
         """What GET returns of the stored state. The rest of a response depends on the running data nodes."""
         get = self.server.get_json
         jobs = {f"/jobs?id={job['id']}": get(f"/jobs?id={job['id']}") for job in get("/jobs")["jobs"]}
         events = get("/events?limit=1000")["events"]
         nodes = [{key: node[key] for key in ("id", "tcpAddr", "labels")} for node in get(NODES)["nodes"]]
-        restores = {f"/restores?id={number}": get(f"/restores?id={number}") for number in (1, 2)}
+        restores = {f"/restores?id={number}": get(f"/restores?id={number}") for number in restore_ids}
         return {"access": {"/user": get("/user"), "/role": get("/role")},
                 "labels": {NODES: {"nodes": nodes}},
                 "history": {**jobs, **restores, f"/events?limit={len(events)}": {"events": events}}}

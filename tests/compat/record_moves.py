@@ -59,7 +59,7 @@ class MoveRecorder(record_jobs.JobRecorder):
 
     def stored_responses(self):
         get = self.server.get_json
-        history = self.responses(has_level_5=False)["history"]
+        history = self.responses(restore_ids=())["history"]
         return {**history, "/placement": get("/placement"), FILES: {"files": get(FILES)["files"]},
                 "/leases": {"leases": [{key: self.lease()[key] for key in ("name", "owner", "token")}]}}
 

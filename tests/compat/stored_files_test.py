@@ -6,8 +6,8 @@ import json
 import unittest
 from pathlib import Path
 
-from compat_kit import (SETTINGS, harness, identity_in, pc, program, recorded, released, run, stored_absences, unpack,
-                        wait_ready)
+from compat_kit import (SETTINGS, harness, identity_in, pc, program, recorded, released, run, stored_absences,
+                        stored_defaults, unpack, wait_ready)
 import wire
 
 #: `recover` and `import` skip ids that the old cluster may have used.
@@ -306,9 +306,41 @@ class AbsencesTest(ServerCase):
         self.assert_absence_is_whole("absences_in_snapshot")
 
 
+class DefaultsAndGapsTest(ServerCase):
+    """No data node runs, so the server knows these facts only from the release's files, and can close no gap."""
+
+    release = released.LEVEL_13
+
+    def assert_whole(self, kind, place):
+        expected = recorded(self.release, "defaults.json")[kind]
+        self.place(f"{kind}_in_{place}")
+        for _ in range(2):
+            self.start_and_expect(expected["responses"])
+            self.assertEqual(harness.state_of(self.node)["Databases"], expected["databases"])
+            self.assertEqual(stored_defaults(self.node), expected["stored"])
+            self.restart_at_the_supported_level()
+
+    def test_log(self):
+        self.assert_whole("defaults", "log")
+
+    def test_snapshot(self):
+        self.assert_whole("defaults", "snapshot")
+
+    def test_log_with_the_raise_to_level_13(self):
+        self.assert_whole("inherited", "log")
+
+    def test_snapshot_with_inherited_minimums(self):
+        self.assert_whole("inherited", "snapshot")
+
+    def test_backup(self):
+        self.import_backup("defaults_backup")
+        responses = recorded(self.release, "defaults.json")["defaults"]["responses"]
+        self.start_and_expect({"/placement": responses["/placement"]})
+
+
 # A case names the first release that has stored its files. Each later release has stored them too.
 for case in (StoredFilesTest, JobsAndRolesTest, ShardNotesTest, DisksAndPlacementTest, DatabaseMovesTest,
-             QueryRunnersTest, RestartsAndExpiryTest, DoubtsTest, AbsencesTest):
+             QueryRunnersTest, RestartsAndExpiryTest, DoubtsTest, AbsencesTest, DefaultsAndGapsTest):
     for later in released.ALL[released.ALL.index(case.release) + 1:]:
         globals()[f"{case.__name__}_{later}"] = type(f"{case.__name__}_{later}", (case,), {"release": later})
 del case

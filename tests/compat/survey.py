@@ -6,6 +6,7 @@ import json
 import socket
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 from compat_kit import HERE, harness, identity_in, pc, released, run, wait_ready
@@ -19,7 +20,7 @@ import job_kit  # noqa: E402
 import operator_kit  # noqa: E402
 import restore_kit  # noqa: E402
 import scenario  # noqa: E402
-from scenario import data_node  # noqa: E402
+from scenario import data_node, gated_node  # noqa: E402
 
 CLONE_NEWUTS, CLONE_NEWNET = 0x04000000, 0x40000000
 WAIT = "-y -wait 80s"
@@ -31,7 +32,8 @@ READING_ROUTES = ("/data-nodes?refresh=true /shard-health?refresh=true /cluster-
                   "/shard-map/cell?database=db&policy=rp&first={first}&last={first}&node={owner} /show-shards "
                   "/show-shards?verbose=true /restores /jobs /jobs?id={job} /strays /copy-shard-status /live /ready "
                   "/health /meta-nodes /user /role /metrics /workload /data-ready?node={a} /data-ready "
-                  "/placement /usage /candidacy /fit-shards /read-verdict?node={a}&start=1").split()
+                  "/placement /usage /candidacy /recompute /events?before=9 /fit-shards "
+                  "/read-verdict?node={a}&start=1").split()
 #: A BeginRestore of one empty database.
 BEGIN_RESTORE = wire.vi(1, 1070) + wire.ld(1170, wire.ld(1, b"source") + wire.ld(2, b"backup") + wire.vi(3, 1)
                                            + wire.vi(4, 1) + wire.ld(5, wire.ld(1, b"empty") + wire.ld(2, b"")))
@@ -104,7 +106,9 @@ class Survey:
 
     def new_data(self, name, addresses=None):
         program = scenario.REAL or data_node.fake_program(harness.BIN)
-        node = data_node.DataNode(program, f"{self.cluster.root}/{name}", operator_kit.QUICK, addresses)
+        node = gated_node.GatedNode(harness.BIN, program, f"{self.cluster.root}/{name}", operator_kit.QUICK, addresses)
+        node.gateway.program = str(Path(self.cluster.bin_dir, gated_node.PROGRAM))
+        self.cluster.gateways.append(node.gateway)
         self.cluster.data.append(node)
         self.names[name] = node.start().tcp
         return node
@@ -148,7 +152,6 @@ class Survey:
     def setup(self):
         """Nodes a and b own shards 1 to 4; node c is empty."""
         self.server.admin = f"{pc.LOOPBACK}:{pc.free_port()}"
-        self.cluster.keeps_defaults = self.cluster.bin_dir != harness.BIN   # The last release spreads by itself.
         self.cluster.form()
         first, _, _ = (self.new_data(name) for name in "abc")
         self.ctl("add-data -dry-run {a}", "add-data {a}")
@@ -157,7 +160,8 @@ class Survey:
         for day in range(4):
             first.write("db", job_kit.lines(range(100), day), consistency="all")
         self.ctl("add-data -wait 30s {c}", "add-data", "version", "config", "check-config {root}/missing",
-                 "check-config {root}/node1/influxdb-meta.conf", "truncate-shards -dry-run", "truncate-shards")
+                 "check-config {root}/node1/influxdb-meta.conf", "truncate-shards -dry-run", "truncate-shards",
+                 "truncate-shards -force -db db", "truncate-shards -db missing")
         self.ctl("token", flags=("-auth-type", "jwt", "-secret", "word"))
         self.names["id"] = self.cluster.node_id(first)
         self.request("GET", "/lease?name=survey&nodeid={id}", "/lease?name=survey&nodeid=99", "/lease")
@@ -190,9 +194,10 @@ class Survey:
                      "/entropy/repair?shard=1&dry-run=true")
 
     def placement_and_maintenance(self):
-        # The rule `spread` needs gateways, or -force.
-        self.names["force"] = "-force" if self.cluster.bin_dir == harness.BIN else "-dry-run=false"
-        self.ctl("placement together -db db", "placement spread {force} -db db", "placement spread -db missing",
+        self.ctl("min-replicas -dry-run 3", "min-replicas 2 -db db", "min-replicas default -inherited",
+                 "min-replicas 2 -db missing")
+        self.request("POST", "/min-replicas?replicas=default&db=db", "/min-replicas")
+        self.ctl("placement together -db db", "placement spread -force -db db", "placement spread -db missing",
                  "maintenance start -dry-run {a}", "maintenance start -delay 0s {a}",
                  "maintenance start -wait 0s {b}", "maintenance end -delay 0s {a}", "maintenance start -wait 0s {root}")
         self.request("POST", "/placement?rule=spread&db=db&force=true", "/placement",
@@ -253,10 +258,9 @@ class Survey:
                     lambda: self.server.get_json(f"/jobs?id={job}")["tasks"][0]["step"] == "catch-up", 60, 0.1)
         self.read()
         self.cluster.data[0].write("db", job_kit.bulk(3), consistency="all")
-        if self.ctl("entropy repair -y 4") and self.cluster.bin_dir == harness.BIN:
-            # The rate is null at first. The release may already have shown one, so wait for it.
-            pc.wait_for("the repair has a rate", lambda: max(
-                self.server.get_json("/jobs")["jobs"], key=lambda each: each["id"])["bytes-per-second"], 60, 0.1)
+        self.ctl("entropy repair -y 4")
+        pc.wait_for("the repair has a rate", lambda: max(
+            self.server.get_json("/jobs")["jobs"], key=lambda each: each["id"])["bytes-per-second"], 60, 0.1)
         # A job that has just been resumed does not show its wait yet.
         self.request("POST", "/jobs/cancel?id={job}&dry-run=true",
                      "/kill-copy-shard?src={a}&dest={c}&shard=3&dry-run=true",
@@ -280,6 +284,19 @@ class Survey:
         self.ctl("heal -dry-run", "update-data -dry-run {b} {d}", "update-data {b} {d}")
         self.request("POST", "/update-data?oldAddr={d}&newAddr={e}")
         self.ctl("remove-data -force {e}")
+
+    def gaps(self):
+        """Only plans, because the fake computes no results."""
+        node = self.cluster.data[0]
+        for name, source in (("counts", "m"), ("totals", "counts")):
+            node.query(f"CREATE CONTINUOUS QUERY {name} ON db BEGIN "
+                       f"SELECT count(v) AS v INTO {name} FROM {source} GROUP BY time(1d) END")
+        self.names["start"] = time.strftime("%FT%TZ", time.gmtime(scenario.START // 10**9))
+        self.ctl("recompute -dry-run -force -query counts -start {start}", "recompute -dry-run -start {start}",
+                 "recompute -accept", "recompute -db missing")
+        self.request("POST", "/recompute?query=counts&start={start}&force=true&dry-run=true", "/recompute?db=missing")
+        for name in ("counts", "totals"):
+            node.query(f"DROP CONTINUOUS QUERY {name} ON db")
 
     def servers(self):
         other = self.new_server("other")
@@ -316,23 +333,24 @@ class Survey:
     def rebuild(self):
         """A new cluster takes the place of the stopped one."""
         with operator_kit.Cluster(1) as cluster:
-            cluster.nodes[0].bin_dir = self.cluster.bin_dir
-            cluster.form().join_data(2, operator_kit.QUICK)
-            cluster.bin_dir, self.cluster = self.cluster.bin_dir, cluster
+            cluster.bin_dir = cluster.nodes[0].bin_dir = self.cluster.bin_dir
+            self.cluster = cluster.form()
+            for name in "ab":
+                cluster.must("add-data", self.new_data(name).tcp)
             self.ctl("restore -cluster -dry-run {root}/all", "restore -cluster -no-subscriptions -y {root}/all")
             cluster.wait_for_count("db", 400)
 
 
 def take(programs):
-    """Runs the steps with these programs."""
-    with operator_kit.Cluster(1) as cluster:
+    """Runs the steps with these programs. An automatic refill would race with the steps after `update-data`."""
+    with operator_kit.Cluster(1, {"auto-refill": "false"}) as cluster:
         for part in (cluster, *cluster.nodes):
             part.bin_dir = programs
         cluster.nodes[0].settings = {"lease-duration": "1h"}
         survey = Survey(cluster)
         for phase in (survey.setup, survey.access, survey.plans, survey.placement_and_maintenance, survey.jobs,
                       survey.backups, survey.strays, survey.lost_shard, survey.running_job, survey.node_down,
-                      survey.servers, survey.local_nodes, survey.no_server, survey.rebuild):
+                      survey.gaps, survey.servers, survey.local_nodes, survey.no_server, survey.rebuild):
             survey.phase = phase.__name__
             phase()
         return survey
