@@ -16,7 +16,6 @@ class LastTool(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(kit.Cluster(3, {"move-grace": "1s"})).form()
         self.cluster.join_data(3, kit.QUICK)
-        self.cluster.must("placement", "together")
         restore_kit.fill(self.cluster, "db")
         pc.wait_for("every disk is marked", lambda: all(node.markers() for node in self.cluster.data), 30)
         self.expected = restore_kit.values_of(self.cluster, "db")

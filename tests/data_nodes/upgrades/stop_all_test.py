@@ -11,6 +11,7 @@ import job_kit
 import operator_kit as kit
 import scenario
 from scenario import data_node, harness, pc
+from status_kit import codes, wait_status
 
 import released
 import s3_server
@@ -77,7 +78,7 @@ class StoppedCluster(job_kit.JobCase):
         self.assertIn(dead.http.encode(), reply[2])
 
         node, = self.cluster.join_data(1)
-        self.cluster.create_database("served", 1)
+        self.cluster.create_database("served")
         lease = f"/lease?name=continuous_querier&nodeid={self.cluster.node_id(node)}"
         self.assertNotEqual(pc.request(first.http, "GET", lease)[0], 200)
         self.assertIn(b"undecided", pc.request(first.http, "GET", f"/data-ready?node={node.tcp}")[2])
@@ -98,7 +99,7 @@ class StoppedCluster(job_kit.JobCase):
 class StoppedDuringAMove(StoppedCluster):
     release = released.LEVEL_7
 
-    def test_the_open_move_finishes(self):
+    def test_the_open_move_finishes_and_the_database_keeps_its_one_replica(self):
         if not scenario.REAL:
             self.skipTest("the recorded data nodes are real ones")
         source, destination = (self.cluster.new_data(data_node.Settings(host=tcp.split(":")[0]), (tcp, http))
@@ -110,6 +111,15 @@ class StoppedDuringAMove(StoppedCluster):
         source.start().write_shard(job_kit.DATABASE, 1, job_kit.lines(range(1000, 1100)))
         self.assert_ends(1, seconds=120)
         self.assert_only_on([destination], range(1100))
+
+        found = wait_status(self.cluster, "the warning", lambda found: codes(found) == {"single-replica-inherited"}, 60)
+        self.assertEqual(len(self.cluster.answer("jobs")["jobs"]), 1)
+        add_one, _, _, accept_all = (command.split()[1:] for command in found["reasons"][0]["commands"])
+        self.cluster.must(*add_one)
+        self.cluster.must(*accept_all)
+        pc.wait_for("the leader adds a replica", lambda: len(self.owners()) == 2, 60, 0.5)
+        wait_status(self.cluster, "the warning ends", lambda found: not found["reasons"] and not found["jobs"], 60)
+        self.assert_only_on([source, destination], range(1100))
 
 
 if __name__ == "__main__":
