@@ -30,8 +30,9 @@ class Pair:
     def __init__(self, cluster, name, settings):
         self.name, self.numbers, self.acknowledged = name, itertools.count(), []
         # The monitor's writes would connect the pairs. Tracing logs each connection.
-        extra = {**settings.extra, "monitor": {"store-enabled": False},
-                 "coordinator": {**settings.extra.get("coordinator", {}), "cluster-tracing": True}}
+        # Beside other tests, the TLS handshakes of a burst can take longer than the default dial-timeout.
+        extra = {**settings.extra, "monitor": {"store-enabled": False}, "coordinator": {
+            **settings.extra.get("coordinator", {}), "cluster-tracing": True, "dial-timeout": "30s"}}
         cluster.uses_gateways = name == "shipped"
         self.sender, self.target = cluster.join_data(2, dataclasses.replace(settings, extra=extra))
         cluster.create_database(name)

@@ -52,11 +52,13 @@ class BusyShards(unittest.TestCase):
 
             slot = MINUTES * 60 / 10
             write_for(slot)
-            for node in nodes:
+            for node in nodes:  # After an unplanned stop, the fill of the node's last minute would flush.
+                cluster.must("maintenance", "start", node.tcp, "-delay", "0s", "-wait", "50s")
                 node.stop()
                 write_for(min(slot, 120))
                 node.start()
                 write_for(2 * slot - min(slot, 120))
+                cluster.must("maintenance", "end", node.tcp, "-delay", "0s")
             for server in cluster.nodes:
                 server.stop()
                 server.start()
