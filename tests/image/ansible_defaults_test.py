@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a stranger gets from the smallest inventory of docs/production.md, and what `site` does to close port 8088.
 
-production_test.py checks the rules themselves, which the shell steps share.
+Its hosts are made from an empty Debian in each run. production_test.py checks the rules themselves, which the shell
+steps share.
 """
 import contextlib
 import re
@@ -17,7 +18,6 @@ from nspawn import network
 
 THREE, BALANCERS = "db1 db2 db3", "db1 db2"
 SECOND_ADDRESS = "10.99.0.66"
-SETUP = f"{kit.MINIMAL_SETUP}\n{kit.nspawn.INSTALL} --download-only {kit.PROMETHEUS_PACKAGES}"
 
 
 class Defaults(kit.SiteTest):
@@ -96,4 +96,4 @@ class Defaults(kit.SiteTest):
 
 
 if __name__ == "__main__":
-    production.main(SETUP)
+    production.main(kit.MINIMAL_SETUP, is_prepared=False)

@@ -25,22 +25,27 @@ from secured_cluster import data_node, shell_blocks
 import released  # isort: skip
 
 ROOT = shell_blocks.ROOT
+PROMETHEUS_PACKAGES = "prometheus prometheus-alertmanager apache2-utils"
 #: The playbook installs HAProxy, from apt's cache.
-SETUP = f"""{production.SETUP}
-{nspawn.INSTALL} ansible-core nftables sudo
+HOST_SETUP = f"""{production.SETUP}
+{nspawn.INSTALL} ansible-core nftables sudo rsync
 apt-get -q purge -y haproxy
 apt-get -q install -y --download-only haproxy
 useradd --create-home deploy
 install -D -o deploy -t /home/deploy/.ssh /root/.ssh/authorized_keys
 echo 'deploy ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/deploy
 """
+#: One prepared root for most tests of the playbooks, with all that any of them installs.
+SETUP = f"""{HOST_SETUP}
+{nspawn.INSTALL} --download-only influxdb python3-tomli keepalived conntrack {PROMETHEUS_PACKAGES}
+"""
 #: Only what docs/production.md requires. Its steps and the playbook install the rest, from apt's cache.
 MINIMAL_SETUP = f"""{production.REQUIRED}
 {nspawn.INSTALL} python3
 for package in ansible-core curl openssl haproxy; do {nspawn.INSTALL} --download-only $package; done
+{nspawn.INSTALL} --download-only {PROMETHEUS_PACKAGES}
 """
 UNITS = "influxd-meta influxdb influxd-gateway haproxy"
-PROMETHEUS_PACKAGES = "prometheus prometheus-alertmanager apache2-utils"
 #: The exit status of systemd-nspawn when its host asks for a reboot.
 REBOOT = 133
 
@@ -49,7 +54,7 @@ def add_newest_ansible(root):
     """Installs the newest ansible-core and cryptography that the root's Python takes, outside the search path."""
     version = (root / "usr/bin/python3").readlink().name.removeprefix("python")
     run("pip3", "install", "--target", root / "opt/ansible", "--python-version", version, "--only-binary=:all:",
-        "ansible-core")
+        "--no-compile", "ansible-core")
 
 
 def released_file(commit, path):

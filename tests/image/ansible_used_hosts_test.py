@@ -23,7 +23,6 @@ THREE, BALANCERS = "db1 db2 db3", "db1 db2"
 MOVING_ADDRESS, NEW_ADDRESS = "10.99.0.100", "10.99.0.50"
 STATIC = next(Path(os.environ.get("ALMANAC_PACKAGES", "/nonexistent")).glob("static/amd64"), None)
 NEWER_IMAGE = "trixie" if STATIC else "root"
-SETUP = f"{kit.SETUP}\n{nspawn.INSTALL} --download-only influxdb python3-tomli"
 OTHER_SITE = r"""apt-get install -y haproxy
 printf '%s\n' 'frontend shop' 'bind :8000' 'http-request return status 200' >/etc/haproxy/shop.cfg
 echo 'EXTRAOPTS="-f /etc/haproxy/shop.cfg"' >>/etc/default/haproxy
@@ -37,7 +36,7 @@ def add_debian_13(root):
     if not STATIC:
         print("Debian 13 is left out, because ALMANAC_PACKAGES names no release with static packages", file=sys.stderr)
         return
-    nspawn.make_root(newer := root.with_name(NEWER_IMAGE), "", kit.SETUP, "trixie", str(STATIC))
+    nspawn.make_root(newer := root.with_name(NEWER_IMAGE), "", kit.HOST_SETUP, "trixie", str(STATIC))
     run("cp", "-a", root / "root/.ssh", newer / "root")
     run("cp", "-a", *root.glob("etc/ssh/ssh_host_*"), newer / "etc/ssh")
 
@@ -206,4 +205,4 @@ class UsedHosts(kit.SiteTest):
 
 
 if __name__ == "__main__":
-    production.main(SETUP, add_debian_13)
+    production.main(kit.SETUP, add_debian_13)

@@ -16,7 +16,6 @@ from ansible_kit import ROOT, Traffic, pc, repeating
 
 PAGE = "routine_tasks.md"
 HOSTS = "db1 db2 db3"
-SETUP = f"{kit.MINIMAL_SETUP}\n{kit.nspawn.INSTALL} --download-only {kit.PROMETHEUS_PACKAGES}"
 
 
 class FirstWeek(kit.SiteTest):
@@ -143,4 +142,4 @@ class FirstWeek(kit.SiteTest):
 
 
 if __name__ == "__main__":
-    production.main(SETUP)
+    production.main(kit.MINIMAL_SETUP)

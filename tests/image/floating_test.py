@@ -206,4 +206,4 @@ socket.socket(type=socket.SOCK_RAW, proto=112).sendto(b"", ("{SOURCES['a']}", 0)
 
 if __name__ == "__main__":
     shipped.require("prometheus")
-    nspawn.main(f"{nspawn.INSTALL} python3 haproxy keepalived nftables conntrack")
+    nspawn.main(f"{nspawn.INSTALL} python3 haproxy keepalived nftables conntrack", is_prepared=True)

@@ -15,14 +15,12 @@ import time
 import urllib.parse
 
 import ansible_kit as kit
-import nspawn
 import production_test as production
 from ansible_kit import Client, pc, repeating, shell_blocks
 
 THREE, OLD = "db1 db2 db3", "influx1"
 PORT = 9086
 PASSWORDS = {"admin": "old-admin-word", "telegraf": "old-agent-word", "grafana": "old-dashboard-word"}
-SETUP = f"{kit.SETUP}\n{nspawn.INSTALL} rsync\n{nspawn.INSTALL} --download-only influxdb"
 START_OLD_SERVER = r"""apt-get install -y --no-install-recommends influxdb
 sed -i 's/^\[http\]/&\nauth-enabled = true/' /etc/influxdb/influxdb.conf
 systemctl restart influxdb
@@ -166,4 +164,4 @@ class Move(kit.SiteTest):
 
 
 if __name__ == "__main__":
-    production.main(SETUP)
+    production.main(kit.SETUP)

@@ -3,13 +3,17 @@
 """Hosts that boot a real systemd in systemd-nspawn, from an empty Debian with this build's packages.
 
 ALMANAC_PACKAGES names a folder with other packages to use, such as a release's.
+The packages and the prepared roots are kept beside the empty Debian of scripts/base_root.
 """
 import contextlib
+import fcntl
+import hashlib
 import os
 import signal
 import subprocess
 import sys
 import tempfile
+import time
 import uuid
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
@@ -27,6 +31,8 @@ from scratch_root import run  # noqa: E402
 NSPAWN = ["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--link-journal=no", "--timezone=off"]
 PATH = "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 INSTALL = "apt-get -q install -y --no-install-recommends"
+#: After this time, a root is prepared again, with Debian's updates.
+KEPT_SECONDS = 7 * 86400
 
 
 def own_cgroups() -> list[Path]:
@@ -59,25 +65,60 @@ def in_new_cgroup() -> Iterator[list[str]]:
             pc.wait_for(f"{group} is empty", lambda g=group: remove_cgroup(g), 30, 0.1)
 
 
-def make_root(root: Path, bin_dir: str, setup: str, suite: str = "", release: str = "") -> None:
+def fill_once(folder: Path, kind: str, inputs: object, fill: Callable[[], object]) -> None:
+    """Calls `fill`, and keeps a copy of the folder. Later calls with the same inputs unpack that copy instead."""
+    cache = Path(scratch_root.base_archive()).parent
+    archive = cache / f"{kind}-{hashlib.sha256(repr(inputs).encode()).hexdigest()[:16]}.tar"
+    with open(cache / f"{kind}.lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        for kept in cache.glob(f"{kind}-*.tar"):
+            if time.time() - kept.stat().st_mtime > KEPT_SECONDS:
+                kept.unlink()
+        if archive.exists():
+            run("tar", "-C", folder, "--numeric-owner", "-xf", archive)
+        else:
+            fill()
+            run("tar", "-C", folder, "--numeric-owner", "--exclude=./packages", "--exclude=_CPack_Packages",
+                "-cf", cache / f"{kind}.part", ".")
+            (cache / f"{kind}.part").rename(archive)
+
+
+def supply_packages(folder: Path, bin_dir: str, release: str) -> None:
+    folder.mkdir()
+    if release := release or os.environ.get("ALMANAC_PACKAGES", ""):
+        run("cp", *Path(release).glob("almanac-*.deb"), folder)
+        return
+    sources = run("git", "-C", TESTS.parent, "ls-files", "-co", "--exclude-standard", ":!tests").splitlines()
+    files = [*(TESTS.parent / path for path in sources), *sorted(Path(bin_dir).glob("influxd-*")),
+             Path(bin_dir).parent / "CPackConfig.cmake"]
+    fill_once(folder, "packages", [(path, path.stat().st_mtime_ns) for path in files if path.exists()],
+              lambda: scratch_root.build_almanac(bin_dir, folder, with_dependencies=True))
+
+
+def make_root(root: Path, bin_dir: str, setup: str, suite: str = "", release: str = "",
+              is_prepared: bool = False) -> None:
     """Installs systemd, puts the packages into /packages, and runs the script `setup`. Uses the package sources.
 
     `suite` names another Debian than this machine's, and `release` a folder with packages that fit it.
+    With `is_prepared`, an earlier result is reused, so `setup` may read only the dependencies of the packages.
     """
     root.mkdir()
     archive = run(TESTS.parent / "scripts/base_root", suite).strip() if suite else scratch_root.base_archive()
-    run("tar", "-C", root, "-xf", archive)
-    if release := release or os.environ.get("ALMANAC_PACKAGES", ""):
-        (root / "packages").mkdir()
-        run("cp", *Path(release).glob("almanac-*.deb"), root / "packages")
+    supply_packages(root / "packages", bin_dir, release)
+    script = f"apt-get -q update; {INSTALL} systemd dbus; {setup}"
+
+    def install() -> None:
+        run("tar", "-C", root, "-xf", archive)
+        (root / "etc/dpkg/dpkg.cfg.d/unsafe").write_text("force-unsafe-io\n")
+        proxies = [f"--setenv={name}" for name in ("http_proxy", "https_proxy", "no_proxy") if name in os.environ]
+        with in_new_cgroup() as prefix:
+            run(*prefix, *NSPAWN, "--console=pipe", f"--directory={root}", "--resolv-conf=copy-host", *proxies,
+                "--setenv=DEBIAN_FRONTEND=noninteractive", "sh", "-ec", script)
+    if is_prepared:
+        needed = [run("dpkg-deb", "--field", package, "Depends") for package in sorted(root.glob("packages/*.deb"))]
+        fill_once(root, "host", (archive, script, needed), install)
     else:
-        scratch_root.build_almanac(bin_dir, root / "packages", with_dependencies=True)
-    (root / "etc/dpkg/dpkg.cfg.d/unsafe").write_text("force-unsafe-io\n")
-    proxies = [f"--setenv={name}" for name in ("http_proxy", "https_proxy", "no_proxy") if name in os.environ]
-    with in_new_cgroup() as prefix:
-        run(*prefix, *NSPAWN, "--console=pipe", f"--directory={root}", "--resolv-conf=copy-host", *proxies,
-            "--setenv=DEBIAN_FRONTEND=noninteractive", "sh", "-ec",
-            f"apt-get -q update; {INSTALL} systemd dbus; {setup}")
+        install()
     (root / "etc/machine-id").write_text("")
     (root / "etc/hostname").unlink(missing_ok=True)
 
@@ -161,7 +202,8 @@ class Host:
         self.process.wait(60)
 
 
-def main(setup: str = f"{INSTALL} /packages/*.deb", extend: Callable[[Path], None] | None = None) -> None:
+def main(setup: str = f"{INSTALL} /packages/*.deb", extend: Callable[[Path], None] | None = None,
+         is_prepared: bool = False) -> None:
     """In place of harness.main(). Makes the root, calls `extend` on it, and runs the test again without a route out."""
     if os.environ.get(network.INSIDE):
         harness.main()
@@ -172,7 +214,8 @@ def main(setup: str = f"{INSTALL} /packages/*.deb", extend: Callable[[Path], Non
         print("skipped: " + reason)
         sys.exit(77)
     with tempfile.TemporaryDirectory(prefix="almanac-systemd-", dir="/tmp") as folder:
-        make_root(Path(folder, "root"), os.path.abspath(sys.argv[sys.argv.index("--bin") + 1]), setup)
+        make_root(Path(folder, "root"), os.path.abspath(sys.argv[sys.argv.index("--bin") + 1]), setup,
+                  is_prepared=is_prepared)
         if extend:
             extend(Path(folder, "root"))
         status = subprocess.call(["unshare", "--net", "--mount", sys.executable, "-B", *sys.argv],

@@ -25,9 +25,6 @@ from outage_test import failed, longest
 NAMES, THREE, BALANCERS = ("admin", "db1", "db2", "db3"), "db1 db2 db3", ("db1", "db2")
 ADDRESS, PORT = "10.99.0.100", 9086
 PROMISED_SECONDS = 3
-SETUP = f"""{kit.MINIMAL_SETUP}
-{kit.nspawn.INSTALL} --download-only keepalived conntrack {kit.PROMETHEUS_PACKAGES}
-"""
 #: Other users of keepalived, with their router ids and addresses. The load balancer db2 has the id that the playbook
 #: would choose first, and db3 has the one that it then chooses.
 OTHERS = {"db2": (255, "10.99.0.101"), "db3": (254, "10.99.0.102")}
@@ -290,4 +287,4 @@ class OneAddress(kit.SiteTest):
 
 
 if __name__ == "__main__":
-    production.main(SETUP)
+    production.main(kit.SETUP)

@@ -247,4 +247,4 @@ class Outage(kit.SiteTest):
 
 
 if __name__ == "__main__":
-    production.main(kit.MINIMAL_SETUP)
+    production.main(kit.SETUP)

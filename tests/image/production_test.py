@@ -86,11 +86,11 @@ def follow(page, admin, hosts, heading="Steps"):
     return outputs
 
 
-def main(setup=SETUP, extend=None):
+def main(setup=SETUP, extend=None, is_prepared=True):
     if not data_node.real_program():
         print(f"skipped: set {data_node.VARIABLE} to the path of influxd")
         sys.exit(77)
-    nspawn.main(setup, extend)
+    nspawn.main(setup, extend, is_prepared)
 
 
 class Production(unittest.TestCase):
