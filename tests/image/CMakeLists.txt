@@ -24,7 +24,13 @@ almanac_package_test(first_week_test first_week_test.py TIER release TIMEOUT 240
 almanac_package_test(host_outage_test outage_test.py TIER release TIMEOUT 2400 LABELS real-nodes containers turn:3)
 almanac_package_test(one_address_test one_address_test.py TIER release TIMEOUT 3600 LABELS real-nodes containers turn:3)
 almanac_package_test(floating_test floating_test.py TIER release TIMEOUT 1500 LABELS client containers turn:3)
-almanac_package_test(client_only_test client_only_test.py TIER release TIMEOUT 2400 LABELS client)
+almanac_package_test(client_only_test client_only_test.py TIER release TIMEOUT 2400 LABELS client turn:3 ARGS -k gcc -k fetch)
+almanac_package_test(client_only_clang_test client_only_test.py TIER all TIMEOUT 2400 LABELS client ARGS -k clang)
 
 almanac_test_row(collection_test TIER quick TIMEOUT 60 LABELS client
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/collection_test.py)
+
+almanac_package_test(source_image_test source_image_test.py TIER release TIMEOUT 3600 LABELS cluster)
+set(toolchain_test ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/toolchain_test.py)
+almanac_test_row(toolchain_advice_test TIER quick TIMEOUT 60 LABELS tidy COMMAND ${toolchain_test} Advice)
+almanac_test_row(toolchain_install_test TIER release TIMEOUT 900 MAY_SKIP LABELS tidy COMMAND ${toolchain_test} Install)

@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""In an empty Debian 13, installs only the library as docs/client.md says, and runs the README's client against it."""
+"""In an empty Debian 13, installs only the library as docs/client.md says, and runs the README's client against it.
+Another project then gets the library with FetchContent, and finds its objects in the compiler's cache."""
 import os
 import re
 import shutil
@@ -12,6 +13,8 @@ from pathlib import Path
 
 from nspawn import INSTALL, PATH, harness, pc, run, scratch_root
 from secured_cluster import shell_blocks
+
+import fetch_content_test as fetching  # isort: skip
 
 ROOT = shell_blocks.ROOT
 PACKAGES, BUILD = shell_blocks.extract((ROOT / "docs/client.md").read_text(), "Install it from source")
@@ -38,15 +41,15 @@ class ClientOnly(unittest.TestCase):
         parent = cls.root / TOOLCHAIN.parent.relative_to("/")
         parent.mkdir(parents=True, exist_ok=True)
         run("cp", "-a", TOOLCHAIN, parent)
-        cls.shell(f"apt-get -q update\n{PACKAGES.commands}")
+        cls.shell(f"apt-get -q update\n{PACKAGES.commands}\n{INSTALL} ccache")
 
     @classmethod
     def shell(cls, script):
         """The build type None saves the time of the optimizer."""
         proxies = [f"{name}={value}" for name, value in os.environ.items() if name.endswith("_proxy")]
         return run("unshare", "--mount-proc", f"--root={cls.root}", "env", "-i", PATH, *proxies,
-                   "DEBIAN_FRONTEND=noninteractive", "CMAKE_BUILD_TYPE=None", "bash", "-ec",
-                   f"PATH={TOOLCHAIN}/bin:$PATH\n{script}")
+                   "DEBIAN_FRONTEND=noninteractive", "CMAKE_BUILD_TYPE=None", "CMAKE_CXX_COMPILER_LAUNCHER=ccache",
+                   "CCACHE_DIR=/ccache", "bash", "-ec", f"PATH={TOOLCHAIN}/bin:$PATH\n{script}")
 
     def install(self, compiler):
         self.shell(f"rm -rf /almanac /consumer /usr/local/*; export CXX={compiler}\n{BUILD.commands}")
@@ -75,7 +78,19 @@ class ClientOnly(unittest.TestCase):
         self.install("g++")
         self.use("g++")
 
-    def test_2_clang(self):
+    def test_2_fetch_content(self):
+        """With the paths and the unity groups of the first test's build, only the project's two files are compiled."""
+        fetching.write_consumer(self.root / "parent", self.root / "path/to/almanac",
+                                "file:///path/to/almanac SOURCE_DIR /almanac BINARY_DIR /almanac/build")
+        statistics = self.shell("""apart=$(grep -rlF --include=*.cc 'PLANTED(' /almanac/src | paste -sd';')
+            rm -rf /almanac /usr/local/*
+            CXX=g++ cmake -S parent -B parent/build -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=32 \
+              -DALMANAC_PLANTED_SOURCES="$apart"
+            ccache --zero-stats; cmake --build parent/build -j 2; ccache --print-stats""")
+        self.assertIn("fetched", fetching.names_after_the_example("chroot", self.root, "/parent/build/consumer"))
+        self.assertRegex(statistics, r"(?m)^cache_miss\t2$")
+
+    def test_3_clang(self):
         self.shell(f"""{INSTALL} clang-22
             printf '#!/bin/sh\\nexec clang++-22 --gcc-install-dir=%s -Qunused-arguments -L%s -Wl,-rpath,%s %s "$@"' \\
               "$(dirname "$(g++ -print-libgcc-file-name)")" {TOOLCHAIN}/gcc/lib {TOOLCHAIN}/gcc/lib \\

@@ -30,15 +30,29 @@ add_library(unrelated OBJECT unrelated.cc)
 SERVER_LIBRARIES = ("ZLIB", "tomlplusplus", "prometheus-cpp", "mimalloc", "Protobuf", "GTest", "rapidcheck")
 
 
+def write_consumer(consumer, repository, source):
+    """`source` is the URL of the repository, with any other options for FetchContent."""
+    consumer.mkdir()
+    (consumer / "CMakeLists.txt").write_text(CONSUMER % source)
+    (consumer / "dependencies.cmake").write_text('message(FATAL_ERROR "the parent\'s module was included")')
+    (consumer / "unrelated.cc").touch()
+    shutil.copy(repository / "apps/almanac_example/main.cc", consumer)
+
+
+def names_after_the_example(*command):
+    """Lets the example create the database `fetched` in a new cluster."""
+    with harness.Cluster(1) as cluster:
+        node = cluster.nodes[0].start(args=("-single-server",), wait=False)
+        pc.wait_for("it is ready", lambda: pc.request(node.http, "GET", "/ready")[0] == 200)
+        run(*command, "-servers", node.http, "create", "fetched")
+        return harness.names_in(harness.state_of(node))
+
+
 def configure(folder):
     """Returns the build directory."""
     repository, consumer = folder / "almanac", folder / "consumer"
     commit_copy(repository)
-    consumer.mkdir()
-    (consumer / "CMakeLists.txt").write_text(CONSUMER % repository.as_uri())
-    (consumer / "dependencies.cmake").write_text('message(FATAL_ERROR "the parent\'s module was included")')
-    (consumer / "unrelated.cc").touch()
-    shutil.copy(repository / "apps/almanac_example/main.cc", consumer)
+    write_consumer(consumer, repository, repository.as_uri())
     run("cmake", "-S", consumer, "-B", folder / "build", "-G", "Ninja", "-DCMAKE_CXX_FLAGS=-O0",
         "-DCMAKE_UNITY_BUILD=ON", "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON",
         *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in SERVER_LIBRARIES))
@@ -76,11 +90,7 @@ class Build(unittest.TestCase):
     def test_the_example_builds_and_creates_a_database(self):
         build = configure(Path(self.enterContext(tempfile.TemporaryDirectory(prefix="almanac-fetch-"))))
         run("cmake", "--build", build, "-j", "2", timeout=pc.patiently(1100))
-        with harness.Cluster(1) as cluster:
-            node = cluster.nodes[0].start(args=("-single-server",), wait=False)
-            pc.wait_for("it is ready", lambda: pc.request(node.http, "GET", "/ready")[0] == 200)
-            run(build / "consumer", "-servers", node.http, "create", "fetched")
-            self.assertIn("fetched", harness.names_in(harness.state_of(node)))
+        self.assertIn("fetched", names_after_the_example(build / "consumer"))
 
 
 if __name__ == "__main__":
