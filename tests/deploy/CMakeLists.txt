@@ -15,11 +15,11 @@ almanac_package_test(chart_last_released_test released_test.py TIER release TIME
                      ARGS LastReleased)
 almanac_package_test(chart_too_old_test released_test.py TIER release TIMEOUT 900 LABELS real-nodes containers turn:1 LOCK kubernetes
                      ARGS TooOld)
-almanac_package_test(chart_tls_test installed_test.py TIER release TIMEOUT 1200 LABELS real-nodes containers LOCK kubernetes
+almanac_package_test(chart_tls_test installed_test.py TIER release TIMEOUT 1200 LABELS real-nodes containers turn:2 LOCK kubernetes
                      ARGS Chart.test_tls_backup_and_restore)
 almanac_package_test(chart_of_reference_test installed_test.py TIER release TIMEOUT 900 LABELS real-nodes containers turn:2 LOCK kubernetes
                      ARGS Others.test_the_references_chart)
-almanac_package_test(plain_manifests_test installed_test.py TIER release TIMEOUT 1200 LABELS real-nodes containers LOCK kubernetes
+almanac_package_test(plain_manifests_test installed_test.py TIER release TIMEOUT 1200 LABELS real-nodes containers turn:3 LOCK kubernetes
                      ARGS Others.test_the_plain_manifests)
 almanac_package_test(chart_routine_test routine_test.py TIER release TIMEOUT 2400 LABELS real-nodes containers turn:3 LOCK kubernetes
                      ARGS Routine.test_with_helm)
@@ -32,9 +32,9 @@ almanac_package_test(chart_repair_test routine_test.py TIER release TIMEOUT 900 
                      ARGS Routine.test_files_that_a_power_cut_has_emptied)
 almanac_package_test(chart_by_hand_test routine_test.py TIER release TIMEOUT 1500 LABELS real-nodes containers turn:1 LOCK kubernetes
                      ARGS Routine.test_with_rendered_manifests)
-almanac_package_test(compose_test compose_test.py TIER release TIMEOUT 1500 LABELS real-nodes containers)
+almanac_package_test(compose_test compose_test.py TIER release TIMEOUT 1500 LABELS real-nodes containers turn:1)
 
-almanac_test_row(balancer_test TIER release TIMEOUT 900 MAY_SKIP LABELS client
+almanac_test_row(balancer_test TIER release TIMEOUT 900 MAY_SKIP LABELS client turn:3
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/balancer_test.py)
 almanac_test_row(repair_script_test TIER quick TIMEOUT 120 LABELS unit
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/repair_test.py)

@@ -3,6 +3,7 @@
 """Computes how long the release check takes on two cores, by replaying its runs with the recorded durations."""
 import copy
 import dataclasses
+import heapq
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
@@ -79,6 +80,10 @@ def _in_turn(test: Test, turn: str) -> Test:
     return {**test, "properties": {**test["properties"], "LABELS": labels}}
 
 
+def _paragraph(title: str, words: Sequence[str]) -> str:
+    return f"{title}:\n" + textwrap.fill(" ".join(words) or "none", 120, initial_indent="  ", subsequent_indent="  ")
+
+
 class Estimate:
     def __init__(self, registered: Mapping[str, Sequence[Test]], programs: Path, durations: Durations) -> None:
         """Takes each preset's tests of the full tier, and the folder of the release build's programs."""
@@ -106,11 +111,19 @@ class Estimate:
                  if numbers or "long" in labels_of(self.tests[name])]
         if short := len(needs) - len(named):
             named.append(f"and {short} tests of the quick and the slow tier, at {scheduler.SHORT_SECONDS} s each")
-        return f"{title}, with the assumed seconds/CPU seconds:\n" + textwrap.fill(
-            " ".join(named) or "none", 120, initial_indent="  ", subsequent_indent="  ")
+        return _paragraph(f"{title}, with the assumed seconds/CPU seconds", named)
+
+    def _largest(self) -> str:
+        tests = copy.deepcopy(list(self.tests.values()))
+        scheduler.schedule(tests, self.durations, True, CORES)
+        minutes = {test["name"]: scheduler.need_of(test, self.durations).seconds / 60
+                   * test["properties"]["PROCESSORS"] / scheduler.jobs(CORES)
+                   for test in tests if not any(label.startswith("turn:") for label in labels_of(test))}
+        return _paragraph("The largest tests without a turn, with the minutes that each adds",
+                          [f"{name}={minutes[name]:.1f}" for name in heapq.nlargest(20, minutes, minutes.__getitem__)])
 
     def __str__(self) -> str:
-        lines = [self._lacking("No record", 0), self._lacking("No recorded CPU time", 1),
+        lines = [self._lacking("No record", 0), self._lacking("No recorded CPU time", 1), self._largest(),
                  f"Also assumed: {BUILD_SECONDS} s for each build, and {scheduler.CONTAINERS_BUSY_CORES} cores for the "
                  "services in a test's containers."]
         for turn, steps in self.steps.items():

@@ -34,7 +34,7 @@ LOAD_MAX = 0.9
 #: The full tier has hours of scenarios that mostly wait, and whose bursts rarely coincide.
 BUSY_CORES_MIN = 0.07
 #: The recorded CPU time of a test with the label `containers` lacks that of the services in them.
-CONTAINERS_BUSY_CORES = 0.15
+CONTAINERS_BUSY_CORES = 0.25
 #: Without a record, a long test takes this share of its timeout, as the recorded ones do on average.
 SHARE_OF_TIMEOUT = 0.25
 #: Most other tests without a record take less than a second.
