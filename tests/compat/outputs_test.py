@@ -18,7 +18,6 @@ WITHOUT_JSON = {
     "meta POST": "/execute /enlist /leave /remove /remove-meta /confirm-removal /expect-data /announce /remove-data "
                  "/copy-shard /remove-shard /restore /backups /merges /merges/claim /truncate-shards /user /role",
     "admin GET": "/ping /ui/",
-    "admin POST": "/ui/sign-out",
 }
 #: Set by main(). Otherwise `join` and `leave` would reach whatever listens on this machine's default ports.
 IS_ISOLATED = False

@@ -10,7 +10,6 @@ import json
 import shutil
 import subprocess
 import sys
-import tarfile
 from pathlib import Path
 
 from compat_kit import (SETTINGS, call_every_function, compile_client, fixture, harness, identity_in, pc, program,
@@ -151,9 +150,11 @@ def main():
                              ("runners", record_runners), ("turns", record_turns), ("doubts", record_doubts),
                              ("absences", record_absences), ("defaults", record_defaults)):
             write_json(release, f"{name}.json", module.record(out))
-        with tarfile.open(fixture(release, "files.tar.xz"), "w:xz") as archive:
-            for folder in sorted(out.iterdir()):
-                archive.add(folder, folder.name)
+        # A segment of the log is mostly zeros, which every test would otherwise decompress.
+        for segment in out.rglob("*.seg"):
+            run("fallocate", "--dig-holes", segment)
+        run("tar", "--sparse", "-cJf", fixture(release, "files.tar.xz"), "-C", out,
+            *sorted(folder.name for folder in out.iterdir()))
     record_interfaces(release)
     write_json(release, "digests.json", stored_digests(release))
 

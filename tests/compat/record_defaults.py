@@ -17,7 +17,7 @@ from redirected_gateway import RedirectedGateway
 #: The type numbers of the level's entries.
 ENTRIES = {"NoteGaps": 1089, "SetMinReplicas": 1096, "SettleReplicas": 1097, "TruncateGroups": 1098,
            "SetFreeSpace": 1099}
-#: By then, the leader has assigned the runs that a failure has disturbed to their queries.
+#: By then, the leader has recorded the gaps of a failure.
 SETTLING_SECONDS = 25
 
 

@@ -307,9 +307,18 @@ class AbsencesTest(ServerCase):
 
 
 class DefaultsAndGapsTest(ServerCase):
-    """No data node runs, so the server knows these facts only from the release's files, and can close no gap."""
+    """No data node runs, so the server knows these facts only from the release's files, and can close no gap.
+    digests_test covers the fields that a leader changes."""
 
     release = released.LEVEL_13
+
+    @staticmethod
+    def at_rest(stored):
+        """While the nodes are down, a leader adds result gaps, extends them, and leaves them out after a day. Only
+        an operator's order stays as it is, and the start of a gap that is left out already."""
+        gaps = stored["result-gaps"]
+        return {**stored, "result-gaps": [gap for gap in gaps if gap["order"]] + [
+            without(gap, "until") for gap in gaps if gap["query"] == "tops"][:1]}
 
     def assert_whole(self, kind, place):
         expected = recorded(self.release, "defaults.json")[kind]
@@ -317,7 +326,7 @@ class DefaultsAndGapsTest(ServerCase):
         for _ in range(2):
             self.start_and_expect(expected["responses"])
             self.assertEqual(harness.state_of(self.node)["Databases"], expected["databases"])
-            self.assertEqual(stored_defaults(self.node), expected["stored"])
+            self.assertEqual(self.at_rest(stored_defaults(self.node)), self.at_rest(expected["stored"]))
             self.restart_at_the_supported_level()
 
     def test_log(self):

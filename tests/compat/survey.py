@@ -178,6 +178,7 @@ class Survey:
                  "role remove-users readers bob", "role show readers", "role delete spare", "user delete bob")
         for kind in ("user", "role"):
             self.request("POST", f"/{kind}", body=json.dumps({"action": "delete", kind: {"name": "nobody"}}))
+        self.request("POST", "/ui/sign-out", port="admin")
 
     def plans(self):
         self.wait_announced()
@@ -278,6 +279,8 @@ class Survey:
         lost = self.cluster.data[1]
         lost.kill()
         self.cluster.wait_down(lost)
+        pc.wait_for("the server counts its copies as missing",
+                    lambda: b"shards-under-replicated" in pc.request(self.server.http, "GET", "/health")[2], 60, 0.5)
         self.read()
         for name in "de":
             self.new_data(name)
