@@ -798,7 +798,7 @@ paths:
                   changing:
                     type: array
                     items: {type: integer}
-                    description: The shards of `covered` whose other fit owners a job is about to disown. Ask again before you refuse one.
+                    description: The shards of `covered` that the node does not own, or whose other fit owners are all leaving. Ask again before you refuse one.
                   down-servers: {type: array, items: {type: string}, description: The HTTP addresses of the servers that are down.}
                   down-data-nodes: {type: array, items: {type: string}, description: The TCP addresses of the data nodes that are down.}
                   guard: {type: string, description: 'The id of `guarded`, which the gateway names in its next request.'}

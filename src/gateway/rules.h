@@ -82,7 +82,7 @@ inline constexpr std::string_view kHarmlessQuestion("\x02\x1b\0\0\0\0\0\0\0\x04\
 struct ReadVerdict {
   std::vector<ShardId> behind{};    ///< The node's copies of these shards are unfit for reads.
   std::vector<ShardId> covered{};   ///< Another owner of each of these shards is fit for reads.
-  std::vector<ShardId> changing{};  ///< Those of them that a job is about to take from that owner.
+  std::vector<ShardId> changing{};  ///< Those of them whose owners a job is changing.
 
   /// After a refusal, the asker avoids the node for all shards of the request, and fails if one of
   /// them has no other owner.

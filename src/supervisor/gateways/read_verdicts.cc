@@ -95,19 +95,19 @@ std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
     accepts_silent_senders = accepts_next_best && std::ranges::none_of(judged.copies, is_fit);
     const auto fit_count = std::ranges::count_if(judged.copies, is_fit);
     const auto leavers = leaving.find(shard.id);
-    const auto cover = [&](NodeId node, bool is_behind) {
+    for (const fitness::JudgedCopy& copy : judged.copies) {
+      if (fit_count <= (is_fit(copy) ? 1 : 0)) continue;
       const bool is_changing =
           leavers != leaving.end() && std::ranges::none_of(judged.copies, [&](const auto& other) {
-            return other.id() != node && is_fit(other) && !leavers->second.contains(other.id());
+            return &other != &copy && is_fit(other) && !leavers->second.contains(other.id());
           });
-      AddCovered(shard.id, is_behind, is_changing, &verdicts[node]);
-    };
-    for (const fitness::JudgedCopy& copy : judged.copies) {
-      if (fit_count > (is_fit(copy) ? 1 : 0)) cover(copy.id(), !is_fit(copy));
+      AddCovered(shard.id, !is_fit(copy), is_changing, &verdicts[copy.id()]);
     }
     if (others == unowned.end() || fit_count == 0) return;
     for (const NodeId other : others->second) {
-      if (judged.Find(other) == nullptr) cover(other, /*is_behind=*/true);
+      if (judged.Find(other) != nullptr) continue;
+      // A node asks for such a copy only if its metadata and this verdict differ in age.
+      AddCovered(shard.id, /*is_behind=*/true, /*is_changing=*/true, &verdicts[other]);
     }
   });
   std::erase_if(verdicts, [](const auto& each) { return each.second.behind.empty(); });

@@ -22,7 +22,7 @@ namespace almanac::supervisor {
 struct ReadVerdict {
   std::vector<ShardId> covered{};  ///< The node's shards that have another owner fit for reads.
   std::vector<ShardId> behind{};   ///< Those of them for which its own copy is unfit.
-  /// The covered shards whose other fit owners are all about to be disowned by a job.
+  /// The covered shards that the node does not own, or whose other fit owners are all leaving.
   std::vector<ShardId> changing{};
   std::uint64_t id = 0;      ///< A hash of all lists.
   wire::DownMembers down{};  ///< The desk adds these, which are the same for all nodes.

@@ -78,8 +78,11 @@ TEST_F(IncomingCopy, IsRefusedBesideASingleOwner) {
   EXPECT_EQ(Refusers(), "3");
 }
 
-TEST_F(IncomingCopy, IsChangingOnlyIfNoFitOwnerStays) {
+TEST_F(IncomingCopy, IsChangingBeforeItJoinsAndThenOnlyIfNoFitOwnerStays) {
   StartCopy();
+  EXPECT_EQ(Refusers(), "3");
+  EXPECT_EQ(verdicts_.at(NodeId(3)).changing, std::vector{ShardId(1)});
+  Advance(TaskStep::kCopy, TaskStep::kAdmit, /*is_behind=*/true);
   EXPECT_EQ(Refusers(), "3");
   EXPECT_TRUE(verdicts_.at(NodeId(3)).changing.empty());
   Commit(model::RemoveShardOwner{ShardId(1), NodeId(2)});
