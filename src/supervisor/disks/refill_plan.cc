@@ -53,6 +53,7 @@ class RefillPlanner {
   void Repeat(const CopyKey& copy) {
     const model::NodeDisk* disk = model::DisksOf(cluster_).Find(copy.second);
     if (disk == nullptr || busy_.contains(copy.first) || !IsListedSince(disk->node, *disk)) return;
+    if (census_.Find(disk->node)->is_detached) return;  // It would fail again until add-data.
     model::ShardTask task = RefillOf(copy.first, *disk);
     if (task.source != NodeId()) plan_.job.tasks.push_back(std::move(task));
   }

@@ -261,6 +261,10 @@ ShardObservation NodeProbes::List(const model::Node& node, ShardId shard, Instan
   }
   if (held == listing->value->end())
     return {.code = ProbeCode::kUnlisted, .node_bytes = notes.bytes};
+  if (held->second.error.empty() && held->second.node == NodeId()) {
+    return Probed(ProbeCode::kFailed,
+                  subject + "it has lost its list of meta servers; run add-data");
+  }
   // If two nodes' addresses reach one process, a single copy would look like two replicas.
   if (held->second.error.empty() && held->second.node != node.id) {
     return Probed(ProbeCode::kFailed, subject + "that address belongs to node " +
