@@ -99,13 +99,16 @@ void PrintLeftCopies(JobClient& client, const std::string& node) {
 
 /// Waits for the running jobs that clear strays, if they block this request. Several nodes often
 /// hold strays of the same shard, and only one job may work on a shard, so the second of two
-/// consecutive commands would otherwise be refused.
+/// consecutive commands would otherwise be refused. It also waits for the leader's copy for the
+/// minimum of replicas, which the stray itself can hold up.
 CommandResult AwaitEarlierStrayJobs(JobClient& client, const CommandFlags& flags,
                                     const JobRequest& request) {
   const JsonReply list = client.Get("/jobs");
   if (!list) return std::unexpected(list.error());
   for (boost::json::object& job : http::JsonObjects(*list, "jobs")) {
-    if (job["clears-strays"] != true || job["state"] != "running") continue;
+    const bool is_leaders_copy =
+        job["kind"] == "copy" && http::JsonText(job, "description").starts_with("automatic");
+    if ((job["clears-strays"] != true && !is_leaders_copy) || job["state"] != "running") continue;
     FormFields form = request.form;
     form.insert(form.end(), {{"dry-run", "true"}, {"limit", "0"}});
     const JsonReply plan = client.Post(request.path, std::move(form));

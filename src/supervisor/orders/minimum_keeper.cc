@@ -15,12 +15,21 @@ namespace {
 /// The pause between attempts doubles, because a job that fails may have copied much.
 constexpr Duration kFirstMinimumPause = std::chrono::seconds(1);
 constexpr Duration kMinimumPauseMax = std::chrono::minutes(10);
+/// Only an operator can end a refusal, and needs the shard to be idle for that.
+constexpr Duration kPauseAfterRefusal = std::chrono::minutes(1);
 
 /// A removal disowns its node's copies, and must not get them back.
 bool IsRemovalRunning(const model::Cluster& cluster) {
   return std::ranges::any_of(model::JobsOf(cluster).jobs, [](const auto& job) {
     return job->kind == model::JobKind::kRemove && !model::HasEnded(job->state);
   });
+}
+
+bool HasRefusedTask(const model::ShardJob& job) {
+  bool is_refused = false;
+  job.tasks.ForEach(
+      [&](const auto& task) { is_refused |= task->result == model::TaskResult::kRefused; });
+  return is_refused;
 }
 
 }  // namespace
@@ -52,12 +61,22 @@ void MinimumKeeper::Tick() {
     next_attempt_ = clock_.Now() + pause_;
     return;
   }
-  if (clock_.Now() < next_attempt_ || IsRemovalRunning(*cluster)) return;
-  pause_ = std::clamp(pause_ * 2, kFirstMinimumPause, kMinimumPauseMax);
-  next_attempt_ = clock_.Now() + pause_;
   const model::ShardJob* last = model::FindJob(*cluster, job_);
   // An operator who has cancelled the job does not want it again.
   const bool is_declined = last != nullptr && last->state == model::JobState::kCancelled;
+  if (last != nullptr && last->state == model::JobState::kFailed && HasRefusedTask(*last)) {
+    const model::ShardJob& newest = *model::JobsOf(*cluster).jobs.back();
+    if (&newest != last && newest.state == model::JobState::kDone) {
+      job_ = model::JobId();  // That job may have removed the cause, as `strays merge` does.
+      next_attempt_ = Instant::min();
+    } else if (pause_ < kPauseAfterRefusal) {
+      pause_ = kPauseAfterRefusal;
+      next_attempt_ = clock_.Now() + pause_;
+    }
+  }
+  if (clock_.Now() < next_attempt_ || IsRemovalRunning(*cluster)) return;
+  pause_ = std::clamp(pause_ * 2, kFirstMinimumPause, kMinimumPauseMax);
+  next_attempt_ = clock_.Now() + pause_;
   is_planning_ = !is_declined;
   lock.unlock();
   if (is_declined) return Settle(raises);
@@ -74,6 +93,7 @@ void MinimumKeeper::Record(const Result<PlannedJob>& planned, std::uint64_t rais
     Settle(raises);
   }
   const std::lock_guard lock(mutex_);
+  if (planned && planned->job && raises == raises_) job_ = *planned->job;  // It can end unseen.
   is_planning_ = false;
 }
 
