@@ -117,7 +117,7 @@ class Console(unittest.TestCase):
         with with_consoles() as cluster:
             for node in cluster.nodes:  # One move takes minutes, and the others stay queued.
                 node.environment.update(INFLUXDB_SHARDS_CONCURRENT_SHARDS="1", INFLUXDB_SHARDS_MERGE_READ_RATE="10")
-            first, second = cluster.form().join_data(2)
+            first, second = cluster.form().spread().join_data(2)
             fill(cluster, "db", 2, 6)
             fill(cluster, "single", 1, 2)
             (third,) = cluster.join_data(1)
@@ -129,7 +129,9 @@ class Console(unittest.TestCase):
                                  ["db", "single"])
                 self.assertEqual(page.texts(DATA + " .gauge"), [])
                 page.wait_text('[aria-label="Disks"] tbody tr', watched.http, "meta", "% of")
-                page.wait_text('[aria-label="Disks"] tbody tr', first.tcp, "data, wal, handoff", "unknown")
+                page.wait_text('[aria-label="Disks"] tbody tr', first.tcp, "data", "% of")
+                if not scenario.REAL:  # The fake has no such directories for its gateway to measure.
+                    page.wait_text('[aria-label="Disks"] tbody tr', first.tcp, "wal, handoff", "unknown")
                 cluster.must("node-labels", "set", "-nodeid", first.tcp, "-y", "-labels", '{"capacity":"1GiB"}')
                 page.wait_text(DATA, first.tcp, "0% of 1.0 GiB")
                 self.assertEqual(len(page.texts(DATA + " .gauge")), 1)
@@ -178,7 +180,7 @@ class Console(unittest.TestCase):
         with with_consoles(1) as cluster:
             (server,) = cluster.nodes
             server.environment["INFLUXDB_SHARDS_NODE_STATISTICS"] = "on"
-            first, *lost = cluster.form().join_data(3)
+            first, *lost = cluster.form().spread().join_data(3)
             fill(cluster, "db", 2, 3)
             with self.shown(server) as page:
                 def has_rate():
@@ -194,11 +196,11 @@ class Console(unittest.TestCase):
                 for node in lost:
                     node.kill()
                 page.wait_text(".reason", "critical", "have not responded", "no readable replica", "fewer replicas")
-                _, split = page.texts(".reason:not(.idle)")
-                self.assertRegex(split, "(?s)database db have different owners.*placement together")
+                self.assertEqual(len(page.texts(".reason:not(.idle)")), 1)
                 self.assertEqual(page.texts('[aria-label="Notes"]'), [])
-                page.click(".notes button", "Show 1 note")
-                page.wait_text('[aria-label="Notes"]', "only 1 meta server")
+                page.click(".notes button", "Show 2 notes")
+                page.wait_text('[aria-label="Notes"]', "only 1 meta server", "database db have different owners",
+                               "placement together")
                 self.assertNotIn("-force", page.driver.page_source)
                 page.click(".danger button", "last resort")
                 page.wait_text(".danger", f"gives up {lost[0].tcp} and the points of", f"-force {lost[1].tcp}")
@@ -254,7 +256,7 @@ class Console(unittest.TestCase):
 
     def test_the_placement_of_databases(self):
         with with_consoles(1) as cluster:
-            first, second, third = cluster.form().join_data(3)
+            first, second, third = cluster.form().spread().join_data(3)
             fill(cluster, "wide", 2, 3)
             cluster.create_database("whole", 2)
             cluster.must("placement", "together", "-db", "whole", "-on", f"{third.tcp},{second.tcp}")
@@ -362,7 +364,7 @@ class Console(unittest.TestCase):
 
     def test_names_stay_text_and_the_keyboard_is_enough(self):
         with with_consoles() as cluster:
-            cluster.form().join_data(2)
+            cluster.form().spread().join_data(2)
             with self.shown(cluster.nodes[1]) as page:
                 page.click(".tabs a", "Databases")
                 page.wait_text("main", "no databases yet")

@@ -12,4 +12,4 @@ almanac_test_row(monitoring_rules_test TIER ci TIMEOUT 900 MAY_SKIP LABELS monit
 almanac_test_row(monitoring_live_test TIER ci TIMEOUT 300 MAY_SKIP LABELS monitoring
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/live_test.py
           --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta>
-          $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:almanac-fake-data-node>)
+          $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:influxd-gateway> $<TARGET_FILE:almanac-fake-data-node>)

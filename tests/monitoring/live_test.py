@@ -109,7 +109,6 @@ class Live(unittest.TestCase):
         """
         settings = data_node.Settings(meta_tls=True, meta_secret=SECRET, tcp_tls=certificate)
         first, _ = self.cluster.join_data(2, settings)
-        self.cluster.must("min-replicas", "1")
         for database, copies in (("double", 2), ("single", 1), ("other", 1)):
             self.cluster.create_database(database, copies)
             first.write(database, data_node.points(16, START, DAY // 32), consistency="all")
@@ -164,7 +163,7 @@ class Live(unittest.TestCase):
                 self.cluster.must(*words)
 
     def check_health_and_renewal(self):
-        self.expect_panels({"Age of the backup": [-1], "Nodes with a gateway": [0]})
+        self.expect_panels({"Age of the backup": [-1], "Nodes with a gateway": [100]})
         self.expect_panels({"Leader": [1], "Meta servers": [2, 2, 3], "Data nodes": [1, 1, 1], "Data nodes down": [0],
                             "Shards unavailable": [0], "Under-replicated": [0], "Jobs running": [1],
                             "Certificate days left": [2], "Status": [1]})

@@ -26,10 +26,10 @@ import scenario  # noqa: E402
 # isort: split
 import auth_test  # noqa: E402
 import data_node  # noqa: E402
-import gated_node  # noqa: E402
 import harness  # noqa: E402
 import migration_host  # noqa: E402
 import process_cluster as pc  # noqa: E402
+import redirected_gateway  # noqa: E402
 import scratch_root  # noqa: E402
 import shell_blocks  # noqa: E402
 import wire  # noqa: E402
@@ -144,10 +144,10 @@ class Migration(unittest.TestCase):
 
     def form(self, data_settings, meta_settings):
         cluster = self.cluster
-        self.hosts = []
+        self.hosts, cluster.uses_gateways = [], False
         for i in range(3):
             node = cluster.new_data(data_settings)
-            gateway = None if NO_GATEWAYS else gated_node.Gateway(cluster.bin_dir, node)
+            gateway = None if NO_GATEWAYS else redirected_gateway.RedirectedGateway(cluster.bin_dir, node)
             cluster.gateways += [gateway] if gateway else []
             self.hosts.append(migration_host.Host(Path(cluster.root) / f"host{i}", self.old_package, node, gateway))
         for host in self.hosts:
@@ -284,5 +284,5 @@ class Migration(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    NO_GATEWAYS = gated_node.enter_namespace()
+    NO_GATEWAYS = redirected_gateway.enter_namespace()
     scenario.main()

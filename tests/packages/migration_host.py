@@ -5,7 +5,7 @@
 The page's commands run in bash. Host names become loopback addresses, and /etc is the root's. `apt` and `systemctl` are
 recorded, and carried out here when the block has ended: with dpkg, and by starting and stopping processes.
 The hosts share this machine's network, so `close-port` does not run; tests/image/production_test.py runs it.
-A gateway runs with the redirect of `gated_node` in place of its unit's, and only if the test has a network namespace.
+A gateway runs with the test's redirect in place of its unit's, and only if the test has a network namespace.
 """
 import json
 import os
@@ -16,8 +16,8 @@ from collections.abc import Mapping
 from pathlib import Path
 
 import data_node
-import gated_node
 import process_cluster as pc
+import redirected_gateway
 import scratch_root
 
 FUNCTIONS = """
@@ -51,7 +51,7 @@ class MetaServer(pc.Node):
 
 class Host:
     def __init__(self, path: Path, old_package: Path, data: data_node.DataNode,
-                 gateway: gated_node.Gateway | None) -> None:
+                 gateway: redirected_gateway.RedirectedGateway | None) -> None:
         self.root = scratch_root.Root(path, has_user=True)
         self.root.dpkg("-i", old_package)
         self.meta, self.data, self.gateway = MetaServer(path), data, gateway
