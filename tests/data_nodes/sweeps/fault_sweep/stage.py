@@ -24,6 +24,8 @@ from fault_sweep.subject import FILES, UNFLUSHED, Subject
 NODE_ERRORS = (OSError, ValueError, http.client.HTTPException)
 #: Without verification, every stream belongs to the operation, so a case can be repeated.
 KEYS = {"move-grace": "200ms", "verify-interval": "0s", "node-statistics": "on", "sweep-interval": "2s"}
+#: Each file call waits for the injector, so on busy cores a write that creates an index can outlast the default.
+SETTINGS = dataclasses.replace(operator_kit.QUICK, extra={"coordinator": {"write-timeout": "1m"}})
 #: A starting node that makes no call for this long has hung.
 SILENT_SECONDS = 4
 #: The leader records that a shard has points this soon after it has listed it. No route shows the record.
@@ -88,7 +90,7 @@ class Stage(contextlib.ExitStack):
 
     def _join(self, role: str) -> None:
         node = self.nodes[role] = _InjectedNode(os.path.join(self.cluster.root, role),
-                                                dataclasses.replace(operator_kit.QUICK, index=self.plan.index))
+                                                dataclasses.replace(SETTINGS, index=self.plan.index))
         self.cluster.data.append(node)
         self.cluster.gateways.append(node.gateway)
         self.injectors[role] = self.enter_context(node.injector)
