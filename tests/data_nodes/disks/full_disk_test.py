@@ -52,11 +52,14 @@ class FullDisks(job_kit.JobCase):
                 full.kill()
                 disk_kit.fill(full)
                 full.start()
-                found = wait_status(self.cluster, "none opens", lambda found: codes(found) == {"shards-unavailable"})
-                self.assertRegex(found["causes"][0]["advice"], "^[^;]*free space and restart")
+                found = wait_status(self.cluster, "none opens",
+                                    lambda found: codes(found) == {"disk-too-full", "shards-unavailable"})
+                self.assertEqual([cause["code"] for cause in found["causes"]], ["disk-too-full", "shards-unavailable"])
+                self.assertRegex(found["causes"][1]["advice"], "^[^;]*free space and restart")
                 self.assertNotIn("-force", json.dumps(found))
                 disk_kit.free(full)
                 if is_marked_meanwhile:
+                    wait_status(self.cluster, "there is space", lambda found: "disk-too-full" not in codes(found))
                     # A marker that has failed to open on the full disk cannot be created again before the restart.
                     found = wait_status(self.cluster, "the disk looks new, or cannot be marked", lambda found: (
                         "shards-lost" in codes(found) or "Cannot mark the disk" in self.cluster.leader().tail(20000)))

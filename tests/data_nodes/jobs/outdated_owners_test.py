@@ -67,7 +67,7 @@ class AfterRebalance(unittest.TestCase):
         moved = sum(present[shard] != saved[shard] for shard in saved)
         cluster.create_database("later")
         self.assertEqual(cluster.answer(*RESTORE, "-dry-run", backup)["summary"],
-                         {"database dropped": 1, "data node kept for its copies": 1,
+                         {"database dropped": 1, "data node kept for its copies": 1, "placement rules replaced": 1,
                           "shard kept on its present owners": moved})
         self.assertIn(f"  shard kept on its present owners: {moved}\n", cluster.must(*RESTORE, "-y", backup))
         self.assertEqual(cluster.shards(DATABASE), present)

@@ -105,8 +105,8 @@ class Plans(unittest.TestCase):
 
 
 class SmallDisk(unittest.TestCase):
-    def begin(self, servers, keys=None):
-        """One node has 30 shards of 1 MiB. Returns a new one, whose disk could take half of them."""
+    def begin(self, servers, capacity, keys=None):
+        """One node has 30 shards of 1 MiB. Returns a new one, which is due half of them by its equal `capacity`."""
         self.cluster = cluster = self.enterContext(kit.Cluster(servers, keys))
         (source,) = begin(cluster, 1, copies=1)
         for day in range(30):
@@ -115,6 +115,8 @@ class SmallDisk(unittest.TestCase):
         small = cluster.new_data(QUICK)
         self.enterContext(disk_kit.small_disk(small))
         cluster.must("add-data", small.start().tcp)
+        for node in (source, small):
+            cluster.must("node-labels", "set", "-nodeid", node.tcp, "-labels", json.dumps({"capacity": capacity}))
         return small
 
     def assert_complete(self):
@@ -122,8 +124,7 @@ class SmallDisk(unittest.TestCase):
             self.assertEqual(len(owner.read_shard(DATABASE, shard)), 520, shard)
 
     def test_a_declared_capacity_is_never_exceeded(self):
-        small = self.begin(1)
-        self.cluster.must("node-labels", "set", "-nodeid", small.tcp, "-labels", '{"capacity":"11MiB"}')
+        small = self.begin(1, "11MiB")
         plan = self.cluster.answer("rebalance", *TO_THE_END)
         self.assertIn("85 % of its capacity", plan["warnings"][0])
         self.assertTrue(8 * MIB < sum(shard["size"] for shard in small.shards().values()) <= 11 * MIB * 0.85)
@@ -132,7 +133,7 @@ class SmallDisk(unittest.TestCase):
 
     def test_the_first_lack_of_space_stops_all_copies_also_under_the_next_leader(self):
         """Another file takes the space after the plan, which knows the free space from the gateway."""
-        small = self.begin(3, {"merge-read-rate": "3000000"})
+        small = self.begin(3, "48MiB", {"merge-read-rate": "3000000"})
         cluster = self.cluster
         cluster.must("rebalance", "-y")
         disk_kit.leave_free(small, 6 * MIB)
