@@ -6,6 +6,7 @@ A scenario file ends with `scenario.main()`. It accepts `--nodes fake|real`, and
 """
 import argparse
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -52,9 +53,12 @@ class Cluster(harness.Cluster):
 
     def __exit__(self, kind: type[BaseException] | None, *rest: Any) -> None:
         for node in self.data:
+            # Under enterContext(), `kind` does not show that the test has failed.
+            has_died = node.process is not None and node.process.poll() not in (None, 0, -signal.SIGKILL)
             node.kill()
-            if kind is not None:
-                print(f"--- {node.name}, http {node.http}, tcp {node.tcp}\n{node.tail()}", file=sys.stderr)
+            if kind is not None or has_died:
+                print(f"--- {node.name}, http {node.http}, tcp {node.tcp}", node.tail(50000 if has_died else 3000),
+                      sep="\n", file=sys.stderr)
         crashes = [f"{each.name} has crashed: {each.tail()}" for each in self.gateways if each.has_crashed()]
         for gateway in self.gateways:
             gateway.kill()
