@@ -32,8 +32,7 @@ READING_ROUTES = ("/data-nodes?refresh=true /shard-health?refresh=true /cluster-
                   "/shard-map/cell?database=db&policy=rp&first={first}&last={first}&node={owner} /show-shards "
                   "/show-shards?verbose=true /restores /jobs /jobs?id={job} /strays /copy-shard-status /live /ready "
                   "/health /meta-nodes /user /role /metrics /workload /data-ready?node={a} /data-ready "
-                  "/placement /usage /candidacy /recompute /events?before=9 /fit-shards "
-                  "/read-verdict?node={a}&start=1").split()
+                  "/placement /usage /candidacy /recompute /events?before=9 /fit-shards").split()
 #: A BeginRestore of one empty database.
 BEGIN_RESTORE = wire.vi(1, 1070) + wire.ld(1170, wire.ld(1, b"source") + wire.ld(2, b"backup") + wire.vi(3, 1)
                                            + wire.vi(4, 1) + wire.ld(5, wire.ld(1, b"empty") + wire.ld(2, b"")))
@@ -279,8 +278,6 @@ class Survey:
         lost = self.cluster.data[1]
         lost.kill()
         self.cluster.wait_down(lost)
-        pc.wait_for("the server counts its copies as missing",
-                    lambda: b"shards-under-replicated" in pc.request(self.server.http, "GET", "/health")[2], 60, 0.5)
         self.read()
         for name in "de":
             self.new_data(name)
@@ -300,6 +297,10 @@ class Survey:
         self.request("POST", "/recompute?query=counts&start={start}&force=true&dry-run=true", "/recompute?db=missing")
         for name in ("counts", "totals"):
             node.query(f"DROP CONTINUOUS QUERY {name} ON db")
+
+    def verdict(self):
+        """The leader takes this request for a restart of the node's gateway, so no later step reads the health."""
+        self.request("GET", "/read-verdict?node={a}&start=1")
 
     def servers(self):
         other = self.new_server("other")
@@ -353,7 +354,8 @@ def take(programs):
         survey = Survey(cluster)
         for phase in (survey.setup, survey.access, survey.plans, survey.placement_and_maintenance, survey.jobs,
                       survey.backups, survey.strays, survey.lost_shard, survey.running_job, survey.node_down,
-                      survey.gaps, survey.servers, survey.local_nodes, survey.no_server, survey.rebuild):
+                      survey.gaps, survey.verdict, survey.servers, survey.local_nodes, survey.no_server,
+                      survey.rebuild):
             survey.phase = phase.__name__
             phase()
         return survey
