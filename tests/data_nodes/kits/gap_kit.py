@@ -77,7 +77,7 @@ class Writer:
 class GapCase(unittest.TestCase):
     def begin(self, nodes: int, servers: int = 1, keys: Mapping[str, str] | None = None,
               settings: data_node.Settings = SETTINGS, uses_tls: bool = False,
-              has_small_disks: bool = True) -> list[GatedNode]:
+              has_small_disks: bool = True, has_gateways: bool = True) -> list[GatedNode]:
         """Returns the owners of the database `db` first. `keys` are of [shards]."""
         self.cluster = self.enterContext(scenario.Cluster(servers))
         for server in self.cluster.nodes:
@@ -90,6 +90,8 @@ class GapCase(unittest.TestCase):
         self.cluster.form()
         for _ in range(nodes):
             node = self.cluster.new_data(settings)
+            assert isinstance(node, GatedNode)
+            node.has_gateway = has_gateways
             if has_small_disks:
                 self.enterContext(disk_kit.small_disk(node))
             self.cluster.must("add-data", node.start().tcp)

@@ -161,10 +161,7 @@ class OnRequest(gap_kit.GapCase):
         self.assert_complete()
 
     def test_without_gateways_it_only_warns_and_no_node_recomputes_from_the_shards_of_another(self):
-        nodes = self.begin(2, keys={"expect-gateways": "false"})
-        for node in nodes:
-            node.restart_with_gateway(False)
-        pc.wait_for("no handoff is queued", lambda: not any(node.handoff_queues() for node in nodes), 30)
+        nodes = self.begin(2, keys={"expect-gateways": "false"}, has_gateways=False)
         reason = self.cause_gap("sum(v)")
         self.assertIn("no gateway", reason["text"])
         self.follow(reason["commands"][0])

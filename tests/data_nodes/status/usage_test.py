@@ -99,7 +99,8 @@ class Usage(job_kit.JobCase):
         node.query("DROP MEASUREMENT new", DATABASE)
         self.assertEqual(series_by_name(self.breakdown("-flush")), {"m": 8})
         with disk_kit.one_free_descriptor(node):
-            done = self.cluster.ctl("usage", "-flush", "-db", DATABASE, timeout=120)
+            # The tool's first connection takes that descriptor, so its requests time out, for about 90 s in all.
+            done = self.cluster.ctl("usage", "-flush", "-db", DATABASE, timeout=pc.patiently(180))
         self.assertEqual(done.returncode, 1, done)
         self.assertIn("cannot read shard 1", done.stderr)
 
