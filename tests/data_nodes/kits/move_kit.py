@@ -3,7 +3,6 @@
 """Moves shards in waves while they are written to, and kills a process at a chosen step of each wave."""
 import collections
 import contextlib
-import itertools
 import json
 import random
 import urllib.parse
@@ -19,7 +18,9 @@ import shard_load
 STEPS = ("queued", "clear", "copy", "join", "catch-up", "retire", "delete", "finished")
 #: A step, and the process to kill at it.
 Fault = tuple[str, str]
-FAULTS: list[Fault] = list(itertools.product(STEPS[1:-1], ("source", "destination", "leader")))
+VICTIMS = ("source", "destination", "leader")
+#: The first six have every step and every victim.
+FAULTS: list[Fault] = [(step, VICTIMS[(at + turn) % 3]) for turn in range(3) for at, step in enumerate(STEPS[1:-1])]
 #: Replicas by database. A second replica can hide a faulty move. On three nodes, each database has three shards.
 DATABASES = {"single": 1, "double": 2}
 WAVE = 5
