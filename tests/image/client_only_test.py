@@ -81,7 +81,8 @@ class ClientOnly(unittest.TestCase):
     def test_2_fetch_content(self):
         """With the paths and the unity groups of the first test's build, only the project's two files are compiled."""
         fetching.write_consumer(self.root / "parent", self.root / "path/to/almanac",
-                                "file:///path/to/almanac SOURCE_DIR /almanac BINARY_DIR /almanac/build")
+                                "file:///path/to/almanac SOURCE_DIR /almanac BINARY_DIR /almanac/build "
+                                "PATCH_COMMAND mkdir -p /almanac/build")  # The clone deletes that folder.
         statistics = self.shell("""apart=$(grep -rlF --include=*.cc 'PLANTED(' /almanac/src | paste -sd';')
             rm -rf /almanac /usr/local/*
             CXX=g++ cmake -S parent -B parent/build -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=32 \
