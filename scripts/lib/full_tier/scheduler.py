@@ -33,6 +33,8 @@ TRUSTED_SECONDS_MIN = 1
 LOAD_MAX = 0.9
 #: The full tier has hours of scenarios that mostly wait, and whose bursts rarely coincide.
 BUSY_CORES_MIN = 0.07
+#: A test that adds more than this to the full tier starts early, because it would otherwise run last, nearly alone.
+LARGE_SECONDS = 300
 #: The recorded CPU time of a test with the label `containers` lacks that of the services in them.
 CONTAINERS_BUSY_CORES = 0.25
 #: Without a record, a long test takes this share of its timeout, as the recorded ones do on average.
@@ -146,7 +148,8 @@ def schedule(tests: Sequence[Test], durations: Durations, is_full: bool, core_co
             slots, rank = jobs(core_count) - 1, 2
         else:
             # Later, several slots are never free at once.
-            rank = 1 if declared or "RESOURCE_LOCK" in properties else 0
+            is_large = is_full and cost * slots / jobs(core_count) > LARGE_SECONDS
+            rank = 1 if declared or is_large or "RESOURCE_LOCK" in properties else 0
         properties["PROCESSORS"] = slots
         properties["COST"] = 10000 * rank + cost
 
