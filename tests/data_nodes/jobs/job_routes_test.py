@@ -25,10 +25,9 @@ class JobRoutes(unittest.TestCase):
     def setUpClass(cls):
         cls.document = Document.read(os.path.join(scenario.ROOT, "docs", "openapi.yaml"))
         cls.cluster = cls.enterClassContext(kit.Cluster(2, {"move-grace": "3s"}))
-        cls.source, other = cls.cluster.begin(2)
-        cls.cluster.fill(2)
+        (cls.source,) = cls.cluster.begin(1, copies=1)
+        cls.cluster.spread().fill(2)  # Each shard then moves alone, so one copy can be killed while the other goes on.
         (cls.empty,) = cls.cluster.join_data(1, kit.QUICK)
-        cls.cluster.must("placement", "together", "-db", DATABASE, "-on", f"{other.tcp},{cls.empty.tcp}")
         cls.shard = min(cls.cluster.shards(DATABASE))
 
     def ask(self, method, path, status=200, **parameters):
@@ -65,7 +64,7 @@ class JobRoutes(unittest.TestCase):
                                ("GET", "/show-shards?db=%zz"), ("GET", "/events?database=a;b")):
             status, _, body = pc.request(self.cluster.leader().http, method, target)
             self.assertEqual((status, b"invalid %-escape" in body), (400, True), (target, body))
-        self.assertEqual(self.ask("POST", "/rebalance", dry_run="true")["move-count"], 2)
+        self.assertEqual(self.ask("POST", "/rebalance", dry_run="true")["move-count"], 1)
         planned = self.ask("POST", "/drain", node=self.source.tcp, dry_run="true", limit=1)
         self.assertEqual((planned["job"], planned["move-count"], len(planned["moves"])), (None, 2, 1))
         undone = self.ask("POST", "/drain", node=self.source.tcp, cancel="true", dry_run="true")

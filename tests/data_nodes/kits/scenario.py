@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The base of scenarios that run against both fake and real data nodes.
 
-A scenario file ends with `scenario.main()`. It accepts `--nodes fake|real`, and the options of tests/cluster/harness.py.
+A scenario file ends with `scenario.main()`. It accepts `--nodes fake|real`, and the options of
+tests/cluster/harness.py.
 """
 import argparse
 import os
