@@ -17,7 +17,7 @@ function(almanac_client_test name source)
   set_tests_properties(${name} PROPERTIES PROCESSORS 2)
 endfunction()
 
-almanac_client_test(client_faults_test faults_test.cc TIER release TIMEOUT 300)
+almanac_client_test(client_faults_test faults_test.cc TIER release TIMEOUT 300 LABELS turn:1)
 almanac_sample(client_faults_test TIER slow ARGS --gtest_filter=ClientFaults.*:*/DropReply)
 almanac_client_test(client_exactly_once_test exactly_once_test.cc TIER slow TIMEOUT 600)
 almanac_client_test(client_acceptance_test acceptance_test.cc TIER slow TIMEOUT 300)

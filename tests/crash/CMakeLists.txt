@@ -26,6 +26,6 @@ almanac_crash_test(kill_membership_test kill_points_test TIER slow TIMEOUT 400 P
                    ARGS KillPointsTest.test_joining KillPointsTest.test_removal)
 almanac_crash_test(corruption_test corruption_test TIER slow TIMEOUT 300 PROCESSORS 1)
 almanac_crash_test(failing_calls_test failing_calls_test TIER release TIMEOUT 300 PROCESSORS 1)
-almanac_crash_test(disk_full_test disk_full_test TIER release TIMEOUT 400 PROCESSORS 2)
-almanac_crash_test(power_cut_test power_cut_test TIER release TIMEOUT 300 PROCESSORS 2)
+almanac_crash_test(disk_full_test disk_full_test TIER release TIMEOUT 400 PROCESSORS 2 LABELS turn:3)
+almanac_crash_test(power_cut_test power_cut_test TIER release TIMEOUT 300 PROCESSORS 2 LABELS turn:2)
 almanac_sample(crash_power_cut_test TIER quick ARGS PowerCutTest.test_of_one)

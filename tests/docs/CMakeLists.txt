@@ -18,7 +18,7 @@ almanac_test_row(trial_mishaps_test TIER slow TIMEOUT 400 LABELS cluster
           $<TARGET_FILE:almanac-fake-data-node>)
 
 if(NOT ALMANAC_SANITIZE)
-  almanac_test_row(docs_readme_packages_test TIER release TIMEOUT 900 MAY_SKIP LABELS cluster
+  almanac_test_row(docs_readme_packages_test TIER release TIMEOUT 900 MAY_SKIP LABELS cluster turn:3
     COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/quick_start_test.py --packages
             --bin $<TARGET_FILE_DIR:influxd-meta>
             --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl> $<TARGET_FILE:influxd-gateway>

@@ -33,4 +33,4 @@ almanac_test_row(collection_test TIER quick TIMEOUT 60 LABELS client
 almanac_package_test(source_image_test source_image_test.py TIER release TIMEOUT 3600 LABELS cluster)
 set(toolchain_test ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/toolchain_test.py)
 almanac_test_row(toolchain_advice_test TIER quick TIMEOUT 60 LABELS tidy COMMAND ${toolchain_test} Advice)
-almanac_test_row(toolchain_install_test TIER release TIMEOUT 900 MAY_SKIP LABELS tidy COMMAND ${toolchain_test} Install)
+almanac_test_row(toolchain_install_test TIER release TIMEOUT 900 MAY_SKIP LABELS tidy turn:3 COMMAND ${toolchain_test} Install)

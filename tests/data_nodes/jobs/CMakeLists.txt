@@ -6,7 +6,7 @@ almanac_scenario(busy_moves_test TIMEOUT 3600 REAL all ARGS BelowHalfTheRate Dur
 set(busy_jobs a_database a_refill a_heal)
 math(EXPR busy_job "${ALMANAC_SAMPLE_SEED} % 3")
 list(GET busy_jobs ${busy_job} busy_job)
-almanac_sample(real_nodes_busy_moves_test TIER release ARGS -k ${busy_job} -k DuringTheRounds)
+almanac_sample(real_nodes_busy_moves_test TIER release LABELS turn:3 ARGS -k ${busy_job} -k DuringTheRounds)
 almanac_scenario(outrun_moves_test SCRIPT busy_moves_test TIMEOUT 1800 REAL release ARGS AboveTheRate)
 # It needs a core, or else the client outruns the merge.
 almanac_scenario(large_moves_test SCRIPT busy_moves_test TIMEOUT 3600 REAL all PROCESSORS 1 ARGS LikeTenGigabytes)

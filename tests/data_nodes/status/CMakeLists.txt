@@ -25,7 +25,7 @@ almanac_scenario(wide_test TIMEOUT 900 FAKE all REAL release)
 almanac_scenario(loopback_address_test TIMEOUT 300 FAKE all REAL release)
 # The fake computes no continuous queries.
 almanac_scenario(ordinary_life_test TIMEOUT 1500 REAL all)
-almanac_sample(real_nodes_ordinary_life_test TIER release ENVIRONMENT ALMANAC_MINUTES=10)
+almanac_sample(real_nodes_ordinary_life_test TIER release LABELS turn:3 ENVIRONMENT ALMANAC_MINUTES=10)
 almanac_scenario(doubts_test TIMEOUT 900 REAL release)
 almanac_scenario(unfit_nodes_test TIMEOUT 1200 REAL release)
 almanac_scenario(status_alarms_test TIMEOUT 1200 REAL release)
