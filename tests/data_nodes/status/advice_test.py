@@ -122,7 +122,12 @@ class Advice(job_kit.JobCase):
         pc.wait_for("an estimate", seconds_left, 60, 0.1)
         destination.kill()
         pc.wait_for("no estimate", lambda: seconds_left() is None, 30, 0.2)
-        self.assertNotIn(" left", self.cluster.must("jobs", "show", "1"))
+
+        def shown_after_grace():
+            """A task that had begun its grace before the kill still counts that down."""
+            shown = self.cluster.must("jobs", "show", "1")
+            return "waiting for move-grace" not in shown and shown
+        self.assertNotIn(" left", pc.wait_for("the grace ends", shown_after_grace, 30, 0.2))
         destination.start()
         pc.wait_for("an estimate again", seconds_left, 60, 0.1)
 
