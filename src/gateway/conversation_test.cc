@@ -372,6 +372,10 @@ TEST_F(GatewayConversation, ARefusalThatRestsOnALeavingOwnerWaitsForANewerVerdic
   clock_.Advance(kVerdictWaitMax);
   Open(read);
   EXPECT_EQ(last().refusal(), Refusal::kBehind) << "absent servers cost only one wait";
+  clock_.Advance(kVerdictOverdue);
+  EXPECT_EQ(Open(ReadOf(21, "v", 3)), "") << "an overdue verdict still gets its own wait";
+  clock_.Advance(kVerdictWaitMax);
+  EXPECT_EQ(Open(ReadOf(21, "v", 3)), ReadOf(21, "v", 3));
 }
 
 TEST_F(GatewayConversation, ReadsWaitTwoSecondsForAVerdictOnThisStart) {

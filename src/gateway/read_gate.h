@@ -18,8 +18,8 @@
 
 namespace almanac::gateway {
 
-/// How long reads wait for a verdict. There is one such wait after the node's first answer, and at
-/// most one for each verdict: from the first read that finds it overdue, or needs it confirmed.
+/// How long reads wait for a verdict. There is one such wait after the node's first answer, one
+/// from the first read that needs a verdict confirmed, and one once that verdict is overdue.
 inline constexpr std::chrono::seconds kVerdictWaitMax{2};
 /// The next verdict is overdue this long after the last one. Then either the servers are away, or
 /// this host has been, and may have missed writes.
@@ -91,6 +91,9 @@ class ReadGate {
 
  private:
   void BeginWait(Instant now) {
+    // This host may have been paused since a wait that began before the verdict was overdue.
+    if (wait_end_ && now >= overdue_at_ && *wait_end_ - kVerdictWaitMax < overdue_at_)
+      wait_end_.reset();
     if (!wait_end_) wait_end_ = now + kVerdictWaitMax;
   }
 
