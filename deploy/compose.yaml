@@ -103,7 +103,11 @@ services:
     entrypoint:
       - /bin/bash
       - -c
-      - bash /run/setup/start.sh supply /run/tools influxd-gateway && bash /run/setup/index.sh /run/tools /mnt/*
+      - >-
+        bash /run/setup/image.sh && bash /run/setup/start.sh supply /run/tools influxd-gateway &&
+        bash /run/setup/index.sh /run/tools /mnt/*
+    environment:
+      REMEDY: Build the image again, or set ALMANAC_IMAGE.
     volumes: ["tools:/run/tools", "data-1:/mnt/data-1:ro", "data-2:/mnt/data-2:ro", *shared]
   data-1:
     <<: *data
@@ -111,7 +115,8 @@ services:
       <<: *data-environment
       INFLUXDB_HOSTNAME: data-1
       INFLUXDB_BIND_ADDRESS: data-1:8088
-    extra_hosts: ["data-1:127.0.0.1"]
+      INFLUXDB_HTTP_BIND_ADDRESS: data-1:8086
+    extra_hosts: ["data-1:127.0.0.2"]
     volumes: ["data-1:/var/lib/influxdb", "tools:/run/tools:ro", *shared, *own]
   data-2:
     <<: *data
@@ -119,7 +124,8 @@ services:
       <<: *data-environment
       INFLUXDB_HOSTNAME: data-2
       INFLUXDB_BIND_ADDRESS: data-2:8088
-    extra_hosts: ["data-2:127.0.0.1"]
+      INFLUXDB_HTTP_BIND_ADDRESS: data-2:8086
+    extra_hosts: ["data-2:127.0.0.2"]
     volumes: ["data-2:/var/lib/influxdb", "tools:/run/tools:ro", *shared, *own]
   # Creates the first admin and adds the data nodes. It then idles, because `up --wait` fails if a container exits.
   setup:
@@ -156,7 +162,7 @@ services:
     depends_on:
       setup: *healthy
     healthcheck:
-      test: [CMD, curl, --fail, --silent, --noproxy, "*", "http://127.0.0.1:8086/ping"]
+      test: [CMD, curl, --fail, --silent, --noproxy, "*", "http://127.0.0.1:8086/ready"]
       interval: 2s
       start_period: 2m
 

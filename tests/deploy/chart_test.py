@@ -27,10 +27,11 @@ def render(*settings, release="x", chart=CHART, values=()):
     return {(o["kind"], o["metadata"]["name"]): o for o in yaml.safe_load_all(text) if o}
 
 
-def templates(objects):
+def templates(objects, with_hooks=False):
     """Of all pods."""
     return [o["spec"].get("jobTemplate", o)["spec"]["template"] for (kind, _), o in objects.items()
-            if kind in ("StatefulSet", "Job", "CronJob")]
+            if kind in ("StatefulSet", "Job", "CronJob")
+            and (with_hooks or "helm.sh/hook" not in o["metadata"].get("annotations", {}))]
 
 
 def leaves(value, path=()):
@@ -100,7 +101,7 @@ class Rendered(unittest.TestCase):
 
     def test_one_value_sets_the_resources_of_all_helpers(self):
         objects = render("zones.enabled=true", "helpers.resources.limits.cpu=1")
-        pods = [template["spec"] for template in templates(objects)]
+        pods = [template["spec"] for template in templates(objects, with_hooks=True)]
         self.assertCountEqual([container["name"] for pod in pods
                                for container in (*pod.get("initContainers", []), *pod["containers"])
                                if "limits" not in container["resources"]], ["meta", "data", "gateway"])
@@ -115,11 +116,12 @@ class Rendered(unittest.TestCase):
         changes = ("meta.image=other", "adminUser=root", "tls.secretName=tls", "backup.enabled=false",
                    FIXED, "serviceMonitor.enabled=true", "meta.nodeSelector.a=b",
                    "imagePullSecrets[0].name=s")
-        jobs = [[name for kind, name in render(*settings, release="x" * 40) if kind == "Job"]
+        jobs = [sorted(name for kind, name in render(*settings, release="x" * 40) if kind == "Job")
                 for settings in ([], [], *([change] for change in changes))]
         self.assertEqual(jobs[0], jobs[1])
-        self.assertEqual(len({name for name, in jobs}), 1 + len(changes))
-        self.assertLessEqual(len(jobs[0][0]), 60, "room for a revision of four digits")
+        checks, setups = zip(*jobs)
+        self.assertEqual((len(set(checks)), len(set(setups))), (1 + 3, 1 + len(changes)), "three affect the check")
+        self.assertLessEqual(max(map(len, jobs[0])), 60, "room for a revision of four digits")
 
     def test_reused_values_lack_the_newer_keys(self):
         self.assertEqual(render(FIXED, "scaling=null", "data.startDelaySeconds=null", "data.stopDelaySeconds=null",
@@ -141,6 +143,29 @@ class Rendered(unittest.TestCase):
                          {"ports": [{"port": 8086}, {"port": 8090}]})
         self.assertEqual(render(*on, "gateway.resources=null"), render(*on))
         self.assertEqual(render(FIXED, "gateway=null"), render(FIXED, "gateway.enabled=false"))
+
+    def test_the_container_that_takes_the_clients_has_the_ports_and_the_probe(self):
+        for is_on, name, path in (("true", "gateway", "/ready"), ("false", "data", "/ping")):
+            objects = render(f"gateway.enabled={is_on}")
+            containers = objects["StatefulSet", "x-data"]["spec"]["template"]["spec"]["containers"]
+            probed = [(each["name"], each["readinessProbe"]["httpGet"]["path"], each["ports"][:2])
+                      for each in containers if "httpGet" in each.get("readinessProbe", {})]
+            self.assertEqual(probed, [(name, path, [{"name": "http", "containerPort": 8086},
+                                                    {"name": "cluster", "containerPort": 8088}])])
+            self.assertEqual("x-image-" in str(objects), is_on == "true", "only a gateway needs a recent image")
+
+    def test_a_gateway_listens_on_each_address_of_its_pod(self):
+        gateway = render()["StatefulSet", "x-data"]["spec"]["template"]["spec"]["containers"][1]
+        *shell, script = gateway["command"]
+        words = kit.run(*shell, script.replace("exec ", "echo "), env={"POD_IPS": "10.0.0.1,fd00::1"}).split()
+        self.assertEqual([words[words.index(flag) + 1] for flag in ("-listen", "-http-listen")],
+                         ["[10.0.0.1]:8088,[fd00::1]:8088", "[10.0.0.1]:8086,[fd00::1]:8086,8086"])
+
+    def test_gateways_reach_each_other_although_the_clients_are_limited(self):
+        objects = render("networkPolicy.clients[0].podSelector.matchLabels.a=b")
+        inner, _ = objects["NetworkPolicy", "x-data"]["spec"]["ingress"]
+        self.assertIn({"port": 8086}, inner["ports"])
+        self.assertIn({"podSelector": objects["StatefulSet", "x-data"]["spec"]["selector"]}, inner["from"])
 
     def test_only_the_releases_pods_reach_the_ports_without_a_password(self):
         objects = render()

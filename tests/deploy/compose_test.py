@@ -15,6 +15,7 @@ from pathlib import Path
 import kit
 import manifests
 from kit import harness, pc, podman
+from traffic import SERIES, Traffic
 
 import access  # isort: skip
 import released  # isort: skip
@@ -22,9 +23,12 @@ import shell_blocks  # isort: skip
 
 PASSWORD, SECRET = "a first password", "0123456789abcdef" * 2
 SERVERS, NODES = ("meta-1", "meta-2", "meta-3"), ("data-1", "data-2")
+#: Also pauses the process that would restart it, and prints that one's id.
 KILL_GATEWAY = """for each in /proc/[0-9]*; do
   mapfile -d '' words <$each/cmdline
-  if [[ ${words[3]} == */influxd-gateway ]]; then kill -9 ${each#/proc/} && echo killed; fi
+  if [[ ${words[3]} == */influxd-gateway ]]; then
+    read -r pid _ _ parent _ <$each/stat && kill -STOP $parent && kill -9 $pid && echo $parent
+  fi
 done"""
 LIST_INDEX_TYPES = """cd /var/lib/influxdb/data/db/autogen &&
   for shard in *; do [[ -d $shard/index ]] && echo tsi1 || echo inmem; done"""
@@ -119,11 +123,14 @@ class Project(unittest.TestCase):
     def tool(self, *arguments):
         return self.engine.call("exec", container("meta-1"), "influxd-ctl", "-auth-type", "jwt", *arguments)
 
+    def log(self, service):
+        return subprocess.run([*self.engine.command, "logs", container(service)], capture_output=True, text=True,
+                              check=True).stderr
+
     def wait_served_by(self, *nodes):
         """Each node is fit, has a working gateway, and gets queries from the load balancer."""
         def queries(node):
-            return subprocess.run([*self.engine.command, "logs", container(node)], capture_output=True, text=True,
-                                  check=True).stderr.count("FROM+probe")
+            return self.log(node).count("probe")
 
         def is_served(node, before):
             verdict = pc.request(self.address("meta-1") + ":8091", "GET", f"/data-ready?node={node}:8088")[2]
@@ -134,6 +141,30 @@ class Project(unittest.TestCase):
 
         for node in nodes:
             pc.wait_for(f"{node} gets clients", lambda n=node, before=queries(node): is_served(n, before), 90, 1)
+
+    def assert_clients_pass_the_gateways(self):
+        self.first.add_reader()
+        addresses = [self.first.address, self.second.address, *(self.address(node) + ":8086" for node in NODES)]
+        self.assertEqual([kit.peek(address) for address in addresses], [403] * len(addresses))
+        for node in NODES:
+            self.assertNotRegex(self.log(node), rf"\[httpd\]|{kit.READERS_PASSWORD}")
+        self.assertIn("CREATE USER", "".join(map(self.log, NODES)))
+        pc.wait_for("status does not warn of gateways", lambda: "no-gateways" not in self.tool("status", "-o", "json"),
+                    90, 2)
+
+    def upgrade(self, root):
+        """By the manual, whose last command alone may interrupt clients. `root` has the folder deploy."""
+        block, = shell_blocks.extract((kit.TESTS.parent / "docs/containers.md").read_text(), "Upgrade")
+        before, last, after = block.commands.rpartition("docker compose up --detach --wait\n")
+        docker = f'docker() {{ {kit.tool("docker-compose")} --env-file {os.devnull} "${{@:2}}"; }}; cd {root}\n'
+        points = self.first.count("load")
+        with Traffic(self.first) as traffic:
+            self.complete("bash", "-c", docker + before + after)
+        print(traffic.current, flush=True)
+        self.complete("bash", "-c", docker + "cd deploy; " + last)
+        self.assertEqual(traffic.current.failed_writes[:9] + traffic.current.failed_counts[:9], [])
+        self.wait_served_by(*NODES)
+        self.assertEqual(self.first.count("load"), points + len(traffic.acknowledged) * SERIES)
 
     def index_types(self):
         """Of the nodes' shards of the database db."""
@@ -146,6 +177,7 @@ class NewProject(Project):
             self.first.write_points()
             self.wait_served_by(*NODES)
             self.assertEqual(self.index_types(), [{"tsi1"}, {"tsi1"}])
+            self.assert_clients_pass_the_gateways()
             details = {service: self.inspect(service) for service in (*SERVERS, *NODES, "setup", "balancer")}
             published = {(service, each["HostIp"], each["HostPort"]) for service, found in details.items()
                          for bound in (found["HostConfig"]["PortBindings"] or {}).values() for each in bound or []}
@@ -251,10 +283,7 @@ class Restarts(Project):
         """The new image's gateway has another checksum."""
         self.derive_image("localhost/next", "USER 0\nRUN echo next >>/usr/bin/influxd-gateway\nUSER 999:999")
         self.environment["ALMANAC_IMAGE"] = "localhost/next"
-        block, = shell_blocks.extract((kit.TESTS.parent / "docs/containers.md").read_text(), "Upgrade")
-        docker = f'docker() {{ {kit.tool("docker-compose")} --env-file {os.devnull} "${{@:2}}"; }}\n'
-        self.complete("bash", "-c", docker + block.commands)
-        self.wait_served_by(*NODES)
+        self.upgrade(harness.ROOT)
         for node in NODES:
             self.in_node(node, '[[ $(</run/tools/influxd-gateway) == *next ]]')
 
@@ -263,8 +292,14 @@ class Restarts(Project):
         self.in_node("data-2", ": >/var/lib/influxdb/meta/client.json")
         self.engine.call("restart", container("data-2"), container("setup"))
         self.wait_served_by("data-2")
-        self.in_node("data-2", "test -w /proc/1/cwd")  # A repaired index needs that.
-        self.assertIn("killed", self.in_node("data-2", KILL_GATEWAY))
+        self.in_node("data-2", "test -w .")  # A repaired index needs that.
+        keeper = int(self.in_node("data-2", KILL_GATEWAY))
+        self.in_node("data-2", ": <>/dev/tcp/127.0.0.2/8086 && ! : <>/dev/tcp/127.0.0.1/8086")
+        for port in (8086, 8088):
+            with self.assertRaises(ConnectionRefusedError):
+                pc.request(f"{self.address('data-2')}:{port}", "GET", "/ping")
+        self.assertEqual([self.first.count() for _ in NODES], [self.written] * 2)
+        self.in_node("data-2", f"kill -CONT {keeper}")
         self.wait_served_by("data-2")
 
 
@@ -277,17 +312,29 @@ class Upgrade(Project):
         kit.run("tar", "-C", folder, "-xf", folder / "files.tar")
         (folder / "inmem.json").write_text(json.dumps(
             {"services": {node: {"environment": {"INFLUXDB_DATA_INDEX_VERSION": "inmem"}} for node in NODES}}))
-        current, self.files = self.files, [folder / "deploy/compose.yaml", folder / "inmem.json"]
+        self.files = [folder / "deploy/compose.yaml", folder / "inmem.json"]
         self.environment["ALMANAC_IMAGE"] = "localhost/released"
         with self.running():
             self.first.write_points()
-            self.files = current
+            addresses = self.addresses()
+            # The containers see the new files at once, as after `git pull`.
+            kit.run("cp", "-r", "--remove-destination", kit.DEPLOY, folder)
+            del self.files[1]
+            with self.assertRaisesRegex(pc.ClusterError, "no gateway that serves"):
+                kit.run(kit.tool("docker-compose"), "--env-file", os.devnull, f"--file={self.files[0]}", "run", "--rm",
+                        "--no-TTY", "tools", env=self.environment, stdin=subprocess.DEVNULL)
             del self.environment["ALMANAC_IMAGE"]
-            self.up()
-            self.wait_served_by(*NODES)
+            self.upgrade(folder)
+            self.assertEqual(self.addresses(), addresses)
+            self.assert_clients_pass_the_gateways()
             self.assertEqual([self.first.count(), self.second.count()], [100, 100])
             self.assertEqual(pc.request(self.first.address, "GET", "/debug/vars")[0], 401)
             self.keep_the_index_type_on_an_emptied_node()
+
+    def addresses(self):
+        """That the nodes advertise."""
+        found = (json.loads(pc.request(self.address(node) + ":8088", "GET", "/status")[2]) for node in NODES)
+        return [(status["tcpAddr"], status["httpAddr"]) for status in found]
 
     def keep_the_index_type_on_an_emptied_node(self):
         self.compose("down")

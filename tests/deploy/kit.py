@@ -29,6 +29,8 @@ CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
 PATH = f"{CACHE}/almanac-kubernetes/bin:{CACHE}/almanac-containerd:{os.environ['PATH']}"
 #: Runs Bash in a data node's container.
 SUPPLIED_BASH = ("/run/tools/ld.so", "--library-path", "/run/tools", "/run/tools/bash")
+READERS_PASSWORD = "only-for-the-reader"
+FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 
 
 def tool(name):
@@ -73,8 +75,9 @@ class Client:
     def __init__(self, address, user=None, password=None):
         self.address, self.headers = address, basic(user, password) if user else {}
 
-    def post(self, path, body=None, **parameters):
-        return pc.request(self.address, "POST", path + "?" + urllib.parse.urlencode(parameters), body, self.headers, 30)
+    def post(self, path, body=None, headers=None, **parameters):
+        return pc.request(self.address, "POST", path + "?" + urllib.parse.urlencode(parameters), body,
+                          self.headers | (headers or {}), 30)
 
     def query(self, text):
         status, _, body = self.post("/query", db="db", q=text)
@@ -88,6 +91,21 @@ class Client:
         lines = "\n".join(f"m v={n} {n}" for n in range(100))
         pc.wait_for("the write succeeds", lambda: self.post("/write", lines, db="db", consistency="all")[0] == 204, 60)
 
+    def add_reader(self):
+        """Creates the user of `peek`, which may read only the database `db`, and a series in another database."""
+        for text in ("CREATE DATABASE other", f"CREATE USER reader WITH PASSWORD '{READERS_PASSWORD}'",
+                     "GRANT READ ON db TO reader"):
+            if (response := self.post("/query", urllib.parse.urlencode({"q": text}), FORM))[0] != 200:
+                raise ValueError(f"{text}: {response}")
+        pc.wait_for("the write succeeds", lambda: self.post("/write", "m,tag=hidden v=1", db="other")[0] == 204, 60)
+
     def count(self, source="m"):
         series = self.query("SELECT count(v) FROM " + source).get("series")
         return series[0]["values"][0][1] if series else 0
+
+
+def peek(address):
+    """The status that the reader gets for another database's series. A node alone responds with 200."""
+    reader = Client(address, "reader", READERS_PASSWORD)
+    pc.wait_for("the reader may read its database", lambda: reader.query("SHOW SERIES LIMIT 1"), 60)
+    return reader.post("/query", db="db", q="SHOW SERIES FROM other..m")[0]

@@ -1,8 +1,11 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """The chart's release `db`, as docs/kubernetes.md names it, in a test's cluster."""
+import contextlib
 import json
+import re
 import ssl
+import subprocess
 
 import images
 import kit
@@ -85,6 +88,28 @@ class Case(kubernetes.Case):
         return kit.Client(name + ":8086", "admin",
                           self.cluster.secret("db-secrets")["admin-password"].rstrip("\n"))
 
+    @contextlib.contextmanager
+    def forwarded(self, target, port):
+        """The local address of a `kubectl port-forward`."""
+        with subprocess.Popen([kit.tool("kubectl"), "port-forward", "--address=127.0.0.1", target, f":{port}"],
+                              env=self.cluster.environment, stdout=subprocess.PIPE, text=True) as process:
+            try:
+                yield re.search(r"127\.0\.0\.1:\d+", process.stdout.readline())[0]
+            finally:
+                process.terminate()
+
+    def assert_clients_pass_the_gateways(self):
+        """Needs Client.add_reader."""
+        with self.forwarded("service/db-data-api", 8086) as local:
+            addresses = [local, self.client().address, *(self.client(n).address for n in range(self.members()[1]))]
+            self.assertEqual({address: kit.peek(address) for address in addresses}, dict.fromkeys(addresses, 403))
+        self.until("status does not warn of gateways", lambda: "no-gateways" not in self.ctl("status", "-o", "json"))
+
+    def addresses(self):
+        """That the data nodes have registered."""
+        nodes = json.loads(self.ctl("show", "-o", "json"))["data"]
+        return sorted((node["tcpAddr"], node["httpAddr"]) for node in nodes)
+
     def index_types(self, number):
         """Of the shards of the database `db` on a data node."""
         shards = self.cluster.volume(f"data-db-data-{number}").glob("data/db/autogen/*")
@@ -103,6 +128,7 @@ class Case(kubernetes.Case):
         """The leader lets a node stop only if it can read the handoff queues."""
         node = host("data", 1) + ":8088"
         self.ctl("maintenance", "start", "-wait", "3m", node)
+        self.until("the node gets no clients", lambda: "db-data-1" not in self.cluster.ready("db-data"))
         self.ctl("maintenance", "end", "-wait", "3m", node)
         self.until("the node gets clients again", lambda: "db-data-1" in self.cluster.ready("db-data"))
 
@@ -120,7 +146,7 @@ class Case(kubernetes.Case):
         with self.assertRaisesRegex(kit.pc.ClusterError, "Repeat the upgrade"):
             self.helm("upgrade", "data.replicas=2", "scaling.timeoutSeconds=20")
         self.assertEqual((self.pod_ids(), self.members()), (pods, (3, 3)))
-        # A probe that cannot ask the meta servers would leave the pod ready.
+        # A gateway that cannot ask the meta servers would leave the pod ready.
         self.until("the drained pod is out", lambda: self.cluster.ready("db-data") == ["db-data-0", "db-data-1"], 60)
         self.helm("upgrade", "data.replicas=2")
         self.assertEqual(self.members(), (3, 2))

@@ -34,6 +34,11 @@ class Case(release.Case):
         self.helm("install", *settings, chart=chart, values=[f"--values={chart}/values-trial.yaml"])
         self.client().write_points()
 
+    def state(self):
+        """What a refused upgrade must not change."""
+        objects = self.cluster.get("statefulsets,configmaps,secrets", "--selector=app.kubernetes.io/instance=db")
+        return self.pod_ids(), self.ctl("user", "list"), [(o.get("spec"), o.get("data")) for o in objects["items"]]
+
     def kept(self):
         """What no upgrade may change unless the values name it."""
         return self.authority(), [self.pod_spec(part)["affinity"] for part in ("meta", "data")]
@@ -60,14 +65,32 @@ class LastReleased(Case):
             self.until("the node refuses the user",
                        lambda: telegraf.post("/api/v1/prom/read", b"\0", db="db")[0] == 403, 20)
 
+    def assert_install_refuses_the_image(self):
+        with self.assertRaisesRegex(pc.ClusterError, "(?s)no gateway that serves.*Nothing was installed") as refusal:
+            self.helm("install", f"meta.image={images.META}:{VERSION}")
+        self.assertEqual(self.cluster.get("statefulsets,configmaps,secrets,services,pvc",
+                                          "--selector=app.kubernetes.io/instance=db")["items"], [])
+        self.cluster.shell(re.search(r"helm -n \w+ uninstall db", str(refusal.exception))[0])
+
+    def assert_upgrade_refuses_the_image(self, *settings):
+        before = self.state()
+        with self.assertRaisesRegex(pc.ClusterError, "(?s)no gateway that serves.*has changed nothing"):
+            self.helm("upgrade", *settings)
+        self.assertEqual(self.state(), before)
+
     def test_upgrade_under_writes(self):
         """The cluster has the index type of one that began before 0.12.0."""
+        self.assert_install_refuses_the_image()
         self.install_released("meta.env.INFLUXDB_SHARDS_MOVE_GRACE=12s", "data.env.INFLUXDB_DATA_INDEX_VERSION=inmem")
         self.ctl("placement", "spread", "-force", "-db", "db")
         secrets, kept = self.cluster.secret("db-secrets"), self.kept()
+        addresses = self.addresses()
+        self.assert_upgrade_refuses_the_image()
         with Traffic(self.client()) as traffic:
             self.helm("upgrade", NEW_IMAGE, "data.replicas=3")
             self.assertEqual((self.members(), self.cluster.secret("db-secrets"), self.kept()), ((3, 3), secrets, kept))
+            self.assertEqual(self.addresses(), [*addresses, (host("data", 2) + ":8088", host("data", 2) + ":8086")])
+            self.assert_upgrade_refuses_the_image(f"meta.image={images.META}:{VERSION}")
             self.assert_nodes_are_closed()
             self.assert_maintenance_works()
 
@@ -79,6 +102,8 @@ class LastReleased(Case):
         self.assertEqual(traffic.current.failed_writes[:9], [])
         self.assertEqual(self.client().count("load"), len(traffic.acknowledged) * SERIES)
         self.assertEqual(self.back_up(), {"db"})
+        self.client().add_reader()
+        self.assert_clients_pass_the_gateways()
 
         self.cluster.command("helm", "uninstall", "db")
         self.until("the pods are gone", lambda: not self.pod_ids())
@@ -105,16 +130,13 @@ class TooOld(Case):
         return {f"{images.META}:older": older}
 
     def test_the_refusal_changes_nothing_and_its_steps_work(self):
-        def state():
-            objects = self.cluster.get("statefulsets,configmaps,secrets", "--selector=app.kubernetes.io/instance=db")
-            return self.pod_ids(), self.ctl("user", "list"), [(o.get("spec"), o.get("data")) for o in objects["items"]]
         self.install_released(*HASTY, f"meta.image={images.META}:older")
-        before, kept = state(), self.kept()
+        before, kept = self.state(), self.kept()
         with self.assertRaisesRegex(pc.ClusterError, f"meta.image is older than {VERSION}"):
             self.helm("upgrade")
         with self.assertRaisesRegex(pc.ClusterError, f"has the version 1.8.11-almanac{TOO_OLD}") as refusal:
             self.helm("upgrade", NEW_IMAGE)
-        self.assertEqual(state(), before)
+        self.assertEqual(self.state(), before)
         self.cluster.shell(re.search(r"kubectl -n \w+ delete [\w =-]+", str(refusal.exception))[0])
         self.assertEqual(self.cluster.pods("db-meta"), {})
         self.helm("upgrade", NEW_IMAGE)

@@ -4,6 +4,7 @@
 """Routine operations on the chart's release under a real kubelet, while a client uses the Service."""
 import contextlib
 import datetime
+import http.client
 import json
 import secrets
 import time
@@ -87,16 +88,40 @@ class Routine(release.Case):
             return self.ctl("show", "-v").partition("Behind a gateway:")[2].partition("\n")[0].count(":8088")
         self.helm("install", "data.replicas=3", "gateway.enabled=false")
         self.start_traffic(homes=(0, 1))
+        self.client().add_reader()
+        self.assertEqual(kit.peek(self.client().address), 200)
         with self.unnoticed("put in"):
             self.follow(*steps("Gateways"))
             self.wait_rolled_out()
             self.until("all nodes answer through gateways", lambda: gateways() == 3)
             self.assertIn("\nalmanac_gateway_has_verdict 1", self.kubectl(
                 "exec", "db-meta-0", "--", "curl", "-sS", host("data", 1) + ":8090/metrics"))
+        self.assert_clients_pass_the_gateways()
+        self.assert_only_the_gateway_logs_requests()
+        with self.unnoticed("maintenance"):
+            self.assert_maintenance_works()
+        self.break_a_gateway()
         with self.unnoticed("taken out"):
             self.helm("upgrade", "gateway.enabled=false")
             self.until("no node answers through a gateway", lambda: gateways() == 0)
         self.assert_nothing_lost(3)
+
+    def assert_only_the_gateway_logs_requests(self):
+        self.client(0).query("SELECT v FROM logged")
+        self.until("the gateway logs the query", lambda: "logged" in self.kubectl("logs", "db-data-0", "-c", "gateway"))
+        self.assertNotIn("[httpd]", self.kubectl("logs", "db-data-0", "-c", "data"))
+
+    def break_a_gateway(self):
+        """It stops, and cannot start again. Its node runs on, but nothing reaches it."""
+        self.kubectl("set", "image", "pod/db-data-2", "gateway=" + images.WITHOUT_SHELL)
+        self.kubectl("exec", "db-data-2", "-c", "gateway", "--", "bash", "-c", "kill 1")
+        self.until("the pod is out", lambda: self.cluster.ready("db-data") == ["db-data-0", "db-data-1"])
+        self.kubectl("exec", "db-data-2", "-c", "data", "--", "bash", "-c", ": <>/dev/tcp/127.0.0.2/8086")
+        for port in (8086, 8088):
+            with self.assertRaises(ConnectionRefusedError):
+                kit.pc.request(f"{host('data', 2)}:{port}", "GET", "/ping")
+            with self.forwarded("db-data-2", port) as local, self.assertRaises((OSError, http.client.HTTPException)):
+                kit.pc.request(local, "GET", "/ping")
 
     def test_lost_volume_and_lost_meta_servers(self):
         """Without a start delay, only the leader's decision keeps clients from the empty node."""

@@ -70,10 +70,12 @@ data:
   stopDelaySeconds: 10
 
 gateway:
-  # Runs influxd-gateway from meta.image in each data pod, because a query can otherwise lack points. See docs/gateway.md.
+  # Runs influxd-gateway from meta.image in each data pod, in front of both of its node's ports. Without it, a query can
+  # lack points, and a user can see more than it was granted. See docs/gateway.md.
   enabled: true
+  # It uses about 20 MiB, and up to 200 MiB with 1,000 slow clients. While it is down, so is its node.
   resources:
-    requests: {cpu: 250m, memory: 128Mi}
+    requests: {cpu: 250m, memory: 256Mi}
 
 # All other containers of the data pods, and the Jobs, including the backup.
 helpers:

@@ -10,7 +10,7 @@
 #   prepare         before the start of the data node whose volume is mounted here: waits for the user `almanac`,
 #                   unless the node has had it before, and runs index.sh
 #   join            adds that data node as NODE_ADDRESS, sets its labels, and then idles
-#   joined          succeeds while that data node is in the cluster, unless READY_URL responds with 409
+#   joined          succeeds while that data node is in the cluster
 #   all ADDRESS...  for Compose: creates the first admin and the user `almanac`, adds the data nodes, and then idles
 set -euo pipefail
 shopt -s extglob
@@ -30,12 +30,6 @@ idle() { sleep infinity & wait; }
 has_admin() { [[ $(influxd-ctl user list -o json) == *'"admin":true'* ]]; }
 ensure_account() { "$BASH" "${0%/*}/account.sh" ensure; }
 is_attached() { grep -qs ':8091' "$volume/meta/client.json"; }
-# Any other outcome counts as ready, so the data nodes keep their clients while the meta servers are down.
-is_refused() {
-  local response
-  response=$(curl --silent --max-time 3 --write-out ' %{http_code}' "$READY_URL") || return
-  [[ $response == *' 409' ]] && echo "$response"
-}
 
 create_admin() {
   local users
@@ -137,7 +131,7 @@ case ${1:-} in
   zone) read_zone ;;
   prepare) prepare ;;
   join) join ;;
-  joined) [ -f $added ] && is_attached && { [ -z "${READY_URL:-}" ] || ! is_refused; } ;;
+  joined) [ -f $added ] && is_attached ;;
   all)
     create_admins
     for address in "${@:2}"; do retry add_node "$address"; done

@@ -8,7 +8,6 @@
 #                               libraries and their loader
 #   run FOLDER COMMAND...       in the node's image: runs repair.sh with those programs, and then becomes COMMAND, with
 #                               the index type that index.sh has written to FOLDER
-#   ping                        in the node's image: succeeds if the node responds
 #
 # In any image, a supplied program runs as: FOLDER/ld.so --library-path FOLDER FOLDER/PROGRAM
 verb=${1:-} folder=${2:-}
@@ -38,14 +37,7 @@ repair() (
   source "${0%/*}/repair.sh"
 )
 
-ping() {
-  local status
-  exec 3<>/dev/tcp/127.0.0.1/8086 && printf 'GET /ping HTTP/1.0\r\n\r\n' >&3 && read -rt 5 _ status _ <&3 &&
-    [[ $status == 204 ]]
-}
-
 case $verb:$folder in
-  ping:) ping ;;
   supply:/*) supply "${@:3}" ;;
   run:/*)
     trap 'exit 143' TERM  # PID 1 ignores a signal that has no handler.
@@ -56,5 +48,5 @@ case $verb:$folder in
     fi
     exec "${@:3}"
     ;;
-  *) echo "usage: start.sh supply FOLDER [PROGRAM...] | run FOLDER COMMAND... | ping" >&2; exit 2 ;;
+  *) echo "usage: start.sh supply FOLDER [PROGRAM...] | run FOLDER COMMAND..." >&2; exit 2 ;;
 esac

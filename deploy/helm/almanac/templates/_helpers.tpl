@@ -158,6 +158,15 @@ storageClassName: {{ quote . }}
 {{- end }}
 {{- end }}
 
+{{/* Runs files/NAME.sh in a hook, which precedes the ConfigMap. Kubernetes reads $$ as $. Takes (list $ NAME). */}}
+{{- define "almanac.inlineScript" -}}
+command:
+  - /bin/bash
+  - -c
+  - |
+    {{- (first .).Files.Get (print "files/" (last .) ".sh") | replace "$" "$$" | nindent 4 }}
+{{- end }}
+
 {{/* Takes (list $ PATH). */}}
 {{- define "almanac.httpGet" -}}
 httpGet: {path: {{ last . }}, port: http{{ if include "almanac.tls" (first .) }}, scheme: HTTPS{{ end }}}

@@ -17,7 +17,7 @@
 {{- end }}
 {{- $gateway := .Values.gateway | default dict }}
 {{- if $gateway.enabled }}
-{{- $env = set $env "INFLUXDB_BIND_ADDRESS" (print $host ":8088") }}
+{{- $env = merge $env (dict "INFLUXDB_BIND_ADDRESS" (print $host ":8088") "INFLUXDB_HTTP_BIND_ADDRESS" (print $host ":8086")) }}
 {{- end }}
 {{- /* `helm upgrade --reuse-values` does not supply the defaults of the delays. */}}
 {{- $delay := int (dig "stopDelaySeconds" 10 .Values.data) }}
@@ -51,11 +51,11 @@
             - {name: tools, mountPath: /run/tools}
             {{- include "almanac.tlsMount" . | nindent 12 }}
       {{- if $gateway.enabled }}
-        # A data node advertises the name that it binds. For the node alone, this file maps that name to loopback, which
-        # leaves port 8088 of the pod's address to the gateway.
+        # A data node advertises the name that it binds. For the node alone, this file maps that name to 127.0.0.2.
+        # That leaves the gateway the ports of the pod's address, and those of localhost, which `kubectl port-forward` dials.
         - name: hosts
           {{- include "almanac.container" $ours | nindent 10 }}
-          command: [/bin/sh, -ec, '{ echo "127.0.0.1 $0"; cat /etc/hosts; } >/run/hosts/hosts', "{{ $host }}"]
+          command: [/bin/sh, -ec, '{ echo "127.0.0.2 $0"; cat /etc/hosts; } >/run/hosts/hosts', "{{ $host }}"]
           env:
             {{- include "almanac.podNames" . | nindent 12 }}
           {{- include "almanac.helperResources" . | nindent 10 }}
@@ -91,14 +91,10 @@
             {{- include "almanac.podNames" . | nindent 12 }}
             {{- include "almanac.fromSecret" (list . "INFLUXDB_META_META_INTERNAL_SHARED_SECRET" "internal-shared-secret") | nindent 12 }}
             {{- include "almanac.env" (list $env .Values.data.env) | trim | nindent 12 }}
-          ports:
-            - {name: http, containerPort: 8086}
-            - {name: cluster, containerPort: 8088}
           # No liveness probe: a node responds only once it has loaded all shards and reached a meta server.
-          readinessProbe:
-            {{ include "almanac.httpGet" (list . "/ping") }}
-            periodSeconds: 2
-            timeoutSeconds: 5
+          {{- if not $gateway.enabled }}
+          {{- include "almanac.dataPorts" (list . "/ping") | nindent 10 }}
+          {{- end }}
           lifecycle:
             preStop:
               exec: {command: [/run/tools/ld.so, --library-path, /run/tools, /run/tools/sleep, "{{ $delay }}"]}
@@ -113,19 +109,25 @@
             - {name: hosts, mountPath: /etc/hosts, subPath: hosts, readOnly: true}
         - name: gateway
           {{- include "almanac.container" $ours | nindent 10 }}
-          command: [/usr/bin/influxd-gateway, run, -config, /run/setup/influxdb.conf]
-          args: [-listen, "[$(POD_IP)]:8088", -node, "127.0.0.1:8088", -metrics, ":8090"]
+          # A pod with IPv4 and IPv6 has two addresses, between commas.
+          command:
+            - /bin/bash
+            - -c
+            - >-
+              exec /usr/bin/influxd-gateway run -config /run/setup/influxdb.conf -metrics :8090
+              -listen "[${POD_IPS//,/]:8088,[}]:8088" -node 127.0.0.2:8088
+              -http-listen "[${POD_IPS//,/]:8086,[}]:8086,8086" -http-node 127.0.0.2:8086
           env:
             - name: INFLUXD_GATEWAY_META_SERVERS
               valueFrom:
                 configMapKeyRef: {name: {{ .Release.Name }}-setup, key: meta-servers}
-            - name: POD_IP
+            - name: POD_IPS
               valueFrom:
-                fieldRef: {fieldPath: status.podIP}
+                fieldRef: {fieldPath: status.podIPs}
             {{- include "almanac.podNames" . | nindent 12 }}
             {{- include "almanac.fromSecret" (list . "INFLUXDB_META_META_INTERNAL_SHARED_SECRET" "internal-shared-secret") | nindent 12 }}
             {{- include "almanac.env" (list $env .Values.data.env) | trim | nindent 12 }}
-          ports:
+          {{- include "almanac.dataPorts" (list . "/ready") | nindent 10 }}
             - {name: gateway-metrics, containerPort: 8090}
           livenessProbe:
             httpGet: {path: /metrics, port: gateway-metrics}
@@ -139,20 +141,18 @@
                   - /bin/sh
                   - -c
                   - while curl -sm 5 localhost:8090/metrics | grep -qx 'almanac_gateway_node_up 1'; do sleep 1; done
-          resources: {{ dig "resources" (dict "requests" (dict "cpu" "250m" "memory" "128Mi")) $gateway | toJson }}
+          resources: {{ dig "resources" (dict "requests" (dict "cpu" "250m" "memory" "256Mi")) $gateway | toJson }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/influxdb, readOnly: true}
             - {name: setup, mountPath: /run/setup, readOnly: true}
             {{- include "almanac.tlsMount" . | nindent 12 }}
         {{- end }}
-        # Adds the data node to the cluster. The pod is ready only while the node is a member and fit for clients.
+        # Adds the data node to the cluster. The pod is ready only while the node is a member.
         - name: join
           {{- include "almanac.container" $ours | nindent 10 }}
           {{- include "almanac.tool" . | nindent 10 }}
             {{- include "almanac.podNames" . | nindent 12 }}
             - {name: NODE_ADDRESS, value: "{{ $host }}:8088"}
-            - name: READY_URL
-              value: http{{ if include "almanac.tls" . }}s{{ end }}://$(INFLUXD_CTL_BIND)/data-ready?node=$(NODE_ADDRESS)
           command: [/bin/bash, /run/setup/setup.sh, join]
           readinessProbe:
             exec: {command: [/bin/bash, /run/setup/setup.sh, joined]}
@@ -206,3 +206,16 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $role
 subjects:
   - {kind: ServiceAccount, name: {{ .Release.Name }}-data, namespace: {{ .Release.Namespace | quote }}}
         {{- end }}
+
+{{- /* For the container that takes the clients. It ends within ports. Takes (list $ PATH_OF_THE_PROBE). */}}
+{{- define "almanac.dataPorts" -}}
+readinessProbe:
+  {{ include "almanac.httpGet" . }}
+  periodSeconds: 2
+  # /ready can take 4 s.
+  timeoutSeconds: 5
+  failureThreshold: 2
+ports:
+  - {name: http, containerPort: 8086}
+  - {name: cluster, containerPort: 8088}
+{{- end }}

@@ -15,7 +15,7 @@
 {{- $meta := include "almanac.addresses" (list . "meta" .Values.meta.replicas (include "almanac.running" (list . "meta"))) }}
 {{- if or $data $meta }}
 {{- $seconds := int ((.Values.scaling).timeoutSeconds | default 270) }}
-{{- include "almanac.hook" (list . "shrink" 1 (add $seconds 20) (dict
+{{- include "almanac.hook" (list . "shrink" 2 (add $seconds 20) (dict
   "INFLUXD_CTL_BIND" $servers
   "DATA_NODES" $data
   "META_NODES" $meta
@@ -60,12 +60,7 @@ spec:
           env:
             {{- include "almanac.toolEnv" $root | nindent 12 }}
             {{- include "almanac.env" (list (last .) dict) | trim | nindent 12 }}
-          # Inline, because a hook runs before the ConfigMap is updated. Kubernetes reads $$ as $.
-          command:
-            - /bin/bash
-            - -c
-            - |
-              {{- $root.Files.Get (print "files/" $name ".sh") | replace "$" "$$" | nindent 14 }}
+          {{- include "almanac.inlineScript" (list $root $name) | nindent 10 }}
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
             {{- include "almanac.tlsMount" $root | nindent 12 }}
