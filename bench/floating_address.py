@@ -25,7 +25,7 @@ floating.configure(os.environ["KEEPALIVED"])
 floating.start()'"""
 
 
-def set_up(hosts: dict[str, Any], folder: Path) -> None:
+def set_up(hosts: dict[str, Any], folder: Path, health_check: str) -> None:
     """Every host gets a load balancer. From now on, this process also trusts their certificates."""
     groups = {f"almanac_{service}": list(NAMES) for service in site.SERVICES}
     variables = {"almanac_directory": str(folder), "almanac_floating_address": ADDRESS}
@@ -33,7 +33,7 @@ def set_up(hosts: dict[str, Any], folder: Path) -> None:
     assert pc.TLS_CONTEXT
     pc.TLS_CONTEXT.load_verify_locations(authority.file)
     rendering.EXAMPLES = ROOT / "deploy"
-    members = {service: [site.address(name, service) for name in NAMES] for service in ("meta", "data")}
+    nodes = [site.address(name, "data") for name in NAMES]
     surveys = {name: {"interface": "eth0", "source": ADDRESSES[name], "router_ids": []} for name in NAMES}
     for name, host in hosts.items():
         shutil.copy(host.root / "etc/influxdb/authority.pem", folder)
@@ -41,7 +41,7 @@ def set_up(hosts: dict[str, Any], folder: Path) -> None:
         for source, target in zip(authority.issue(name, f"IP:{ADDRESS}"), ("host.crt", "host.key"), strict=True):
             shutil.copy(source, folder / name / target)
         shutil.copytree(ROOT / "deploy/ansible/plugins", host.root / "opt/plugins")
-        host.shell(_CONFIGURE, {"FILES": json.dumps(rendering.balancer(inventory, name, members)),
+        host.shell(_CONFIGURE, {"FILES": json.dumps(rendering.balancer(inventory, name, nodes, health_check)),
                                 "KEEPALIVED": rendering.keepalived(inventory, name, surveys)})
 
 

@@ -109,10 +109,13 @@ class Clients:
 
 
 class WithGateways(ThreeHosts):  # type: ignore[misc]
+    HEALTH_CHECK = "/ready"
+
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        floating_address.set_up(cls.hosts, Path(cls.enterClassContext(tempfile.TemporaryDirectory())))
+        folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        floating_address.set_up(cls.hosts, folder, cls.HEALTH_CHECK)
 
     def setUp(self) -> None:
         self.prepare_gateways()
@@ -161,6 +164,11 @@ class WithGateways(ThreeHosts):  # type: ignore[misc]
         print(f"\n{name}: OK within {recovered:.0f} s; {len(lost)} acknowledged points are missing")
         clients.report(began)
         sys.stdout.flush()
+        self.assertEqual(lost, set())
+        self.check_answers(clients.requests)
+
+    def check_answers(self, requests: list[Request]) -> None:
+        self.assertEqual([each for each in requests if each.fault == "incomplete"], [])
 
     def test_1_leader(self) -> None:
         self.measure("leader", lambda victim: self.hosts[victim].shell("systemctl kill -s KILL influxd-meta"))
@@ -217,15 +225,24 @@ class WithGateways(ThreeHosts):  # type: ignore[misc]
               "met" if max(waits) <= LEADERS_HOST_GOAL_SECONDS else "missed")
 
 
-class WithoutGateways(WithGateways):
+class BehindPings(WithGateways):
+    """The load balancers send clients to every node that runs, so only the gateways keep the answers complete."""
+
+    HEALTH_CHECK = "/ping"
+
     def test_7_leaders_host_ten_times(self) -> None:
-        self.skipTest("without gateways, the statement hangs")
+        self.skipTest("it uses no load balancer")
+
+
+class WithoutGateways(BehindPings):
+    def check_answers(self, requests: list[Request]) -> None:
+        """Without gateways, answers can lack points. The report counts them."""
 
     def prepare_gateways(self) -> None:
         for name, host in self.hosts.items():
             if host.attempt("systemctl is-enabled influxd-gateway").returncode == 0:
                 host.shell(f"influxd-ctl maintenance start -delay 0s {name}:8088; systemctl stop influxdb; "
-                           "systemctl disable --now influxd-gateway; systemctl start influxdb; "
+                           "/usr/libexec/almanac/gateway-redirect remove; systemctl start influxdb; "
                            f"influxd-ctl maintenance end -delay 0s {name}:8088")
 
 

@@ -11,8 +11,6 @@ import signal
 import socket
 import subprocess
 import sys
-import threading
-import time
 import unittest
 from pathlib import Path
 
@@ -23,7 +21,6 @@ from stand_ins import ROOT, harness, network, pc, served_during, serving, wait_s
 from network_test import enter_namespaces, private_hosts  # isort: skip
 
 HAPROXY = shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin")
-HELPER = [sys.executable, ROOT / "deploy/ansible/plugins/module_utils/haproxy_helper.py"]
 ADDRESS, IPV6 = "10.99.0.1:8086", "fd00::1"
 
 
@@ -75,33 +72,17 @@ class Cases:
                     pass
         pc.wait_for("all writes arrive", lambda: self.cluster.written.count(b"left") == 50, 5)
 
-    def test_a_server_without_a_leader_is_asked_only_if_none_has_one(self):
-        rest = self.NODES - {1}
-        self.cluster.refuse(1)
-        self.cluster.leaderless, self.cluster.refused[2], self.cluster.refused[3] = {2, 3}, [2], [2]
-        time.sleep(3)
-        wait_serving(ADDRESS, *rest)
-        self.assertEqual(served_during(ADDRESS, 4), rest)
-        self.cluster.refuse(1)
-        self.cluster.leaderless = {1, 2, 3}
-        self.assertEqual(served_during(ADDRESS, 7), rest)
-
-    def test_servers_without_a_leader_can_take_a_node_out(self):
-        self.cluster.leaderless = {1, 2, 3}
-        time.sleep(3)
+    def test_a_node_gets_clients_while_its_gateway_is_ready(self):
         self.cluster.refuse(1)
         wait_serving(ADDRESS, *self.NODES - {1})
-
-    def test_after_all_nodes_were_away_queries_wait_for_the_leaders_verdict(self):
-        self.cluster.stopped = self.NODES
+        self.cluster.refuse(*self.NODES)
         wait_serving(ADDRESS, None)
-        time.sleep(3)
-        self.cluster.stopped, began, queried = set(), time.monotonic(), set()
-        threading.Timer(5, self.cluster.refuse, [1]).start()  # The leader finds that the first node lacks points.
-        while time.monotonic() < began + 14:
-            queried.add(pc.request(ADDRESS, "POST", "/query")[1].get("Node"))
-            time.sleep(0.05)
-        self.assertEqual(queried - {None}, {str(node) for node in self.NODES - {1}})
+        self.cluster.refuse()
+        wait_serving(ADDRESS, *self.NODES)
+
+    def test_a_gateway_may_take_four_seconds_for_its_check(self):
+        self.cluster.delay = 4
+        self.assertEqual(served_during(ADDRESS, 12), self.NODES)
 
 
 class Example(Cases, unittest.TestCase):
@@ -112,25 +93,7 @@ class Example(Cases, unittest.TestCase):
         files = authority.issue("balancer", f"IP:{ADDRESS.partition(':')[0]},IP:{IPV6}")
         Path("/etc/haproxy/host.pem").write_text("".join(Path(file).read_text() for file in files))
         self.cluster = stand_ins.Cluster(self.stack, authority)
-        network.run(*HELPER, "prepare")
-        self.proxy = self.spawn(HAPROXY, "-W", "-db", "-f", ROOT / "deploy/haproxy.cfg", ALMANAC_IPV6="1",
-                                ALMANAC_SOCKET="1")
-
-    def test_writes_do_not_wait_for_that_verdict(self):
-        self.cluster.stopped = self.NODES
-        wait_serving(ADDRESS, None)
-        time.sleep(3)
-        self.cluster.stopped = set()
-        pc.wait_for("a write succeeds", lambda: pc.request(ADDRESS, "POST", "/write")[0] == 204, pc.Exactly(5))
-
-    def test_a_reload_admits_no_refused_node_and_refuses_no_query(self):
-        self.cluster.refuse(3)
-        wait_serving(ADDRESS, 1, 2)
-        for _ in range(2):
-            network.run(*HELPER, "reload", str(self.proxy.pid))
-            self.assertEqual(served_during(ADDRESS, 3), {1, 2})
-        self.cluster.refuse()
-        wait_serving(ADDRESS, 1, 2, 3)
+        self.spawn(HAPROXY, "-db", "-f", ROOT / "deploy/haproxy.cfg", ALMANAC_IPV6="1")
 
 
 class Compose(Cases, unittest.TestCase):
@@ -141,16 +104,6 @@ class Compose(Cases, unittest.TestCase):
         Path("/run/compose").symlink_to(ROOT / "deploy/compose")
         entrypoint = manifests.load("compose.yaml")[0]["services"]["balancer"]["entrypoint"]
         self.spawn(*(word.replace("/usr/sbin/haproxy", HAPROXY) for word in entrypoint))
-
-    def test_a_node_that_is_out_needs_a_leader_to_come_in(self):
-        self.cluster.refuse(1)
-        wait_serving(ADDRESS, 2)
-        self.cluster.leaderless = {1, 2, 3}
-        time.sleep(3)
-        self.cluster.refuse()
-        self.assertEqual(served_during(ADDRESS, 4), {2})
-        self.cluster.leaderless = set()
-        wait_serving(ADDRESS, 1, 2)
 
 
 if __name__ == "__main__":

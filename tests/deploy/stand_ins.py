@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""What a load balancer sees of a cluster: three data nodes and three meta servers, whose responses a test chooses.
+"""What a load balancer sees of a cluster: the gateways of three data nodes, whose responses a test chooses.
 
 They listen on the bridge of `network.Network`, and are called as in deploy/haproxy.cfg and in the Compose file.
 """
@@ -25,8 +25,7 @@ from tls_test import Authority  # noqa: E402
 
 ROOT = Path(harness.ROOT)
 NUMBERS = (1, 2, 3)
-HOSTS = [(f"10.99.0.20{number}", f"{kind}{dash}{number}")
-         for number in NUMBERS for kind in ("data", "meta") for dash in ("", "-")]
+HOSTS = [(f"10.99.0.20{number}", f"data{dash}{number}") for number in NUMBERS for dash in ("", "-")]
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -35,12 +34,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         cluster, number, url = self.server.cluster, self.server.number, urllib.parse.urlsplit(self.path)
         body, status = self.rfile.read(int(self.headers.get("Content-Length", 0))), 204
-        if url.path == "/ping" and number in cluster.stopped:
-            status = 500
-        elif url.path in ("/live", "/ready"):
-            status = 503 if url.path == "/ready" and number in cluster.leaderless else 200
-        elif url.path == "/data-ready":
-            status = 409 if int(url.query.partition(":")[0][-1]) in cluster.refused[number] else 200
+        if url.path == "/ready":
+            time.sleep(cluster.delay)
+            status = 503 if number in cluster.refused else 200
         elif url.path == "/write":
             cluster.written.append(body)
         elif url.query == "long":
@@ -69,26 +65,20 @@ class Server(socketserver.ThreadingTCPServer):
 
 class Cluster:
     def __init__(self, stack, authority=None):
-        self.reset()
+        self.refused, self.delay, self.written, self.long_query = (), 0, [], []
         for number in NUMBERS:
             address, tls = f"10.99.0.20{number}", None
             network.run("ip", "address", "add", f"{address}/24", "dev", "br0")
             if authority:
                 tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-                tls.load_cert_chain(*authority.issue(f"node{number}", f"DNS:data{number},DNS:meta{number}"))
-            for port in (8086, 8091):
-                server = stack.enter_context(Server((address, port), Handler))
-                server.cluster, server.number, server.tls = self, number, tls
-                threading.Thread(target=server.serve_forever, args=(0.05,)).start()
-                stack.callback(server.shutdown)
-
-    def reset(self):
-        self.stopped, self.leaderless, self.written, self.long_query = set(), set(), [], []
-        self.refuse()
+                tls.load_cert_chain(*authority.issue(f"node{number}", f"DNS:data{number}"))
+            server = stack.enter_context(Server((address, 8086), Handler))
+            server.cluster, server.number, server.tls = self, number, tls
+            threading.Thread(target=server.serve_forever, args=(0.05,)).start()
+            stack.callback(server.shutdown)
 
     def refuse(self, *nodes):
-        """On every server."""
-        self.refused = dict.fromkeys(NUMBERS, nodes)
+        self.refused = nodes
 
 
 def authority_in(folder):

@@ -18,10 +18,13 @@ almanac_package_test(rebuild_test rebuild_test.py TIER release TIMEOUT 1500 LABE
 almanac_package_test(ansible_test ansible_test.py TIER release TIMEOUT 4800 LABELS real-nodes containers turn:1 ARGS Life)
 almanac_package_test(ansible_defaults_test ansible_defaults_test.py TIER release TIMEOUT 2400 LABELS real-nodes containers turn:3)
 almanac_package_test(ansible_upgrade_test ansible_test.py TIER release TIMEOUT 2400 LABELS real-nodes containers ARGS Upgrade)
+almanac_package_test(ansible_gateways_test ansible_test.py TIER all TIMEOUT 2400 LABELS real-nodes containers ARGS Gateways)
 almanac_package_test(ansible_takeover_test ansible_test.py TIER release TIMEOUT 2400 LABELS real-nodes containers turn:2 ARGS TakeOver)
 almanac_package_test(ansible_used_hosts_test ansible_used_hosts_test.py TIER release TIMEOUT 3600 LABELS real-nodes containers turn:2)
 almanac_package_test(first_week_test first_week_test.py TIER release TIMEOUT 2400 LABELS real-nodes containers turn:2)
 almanac_package_test(host_outage_test outage_test.py TIER release TIMEOUT 2400 LABELS real-nodes containers turn:3)
+almanac_package_test(outages_behind_pings_test ../../bench/outages_bench.py TIER all TIMEOUT 2400 LABELS real-nodes containers
+                     ARGS BehindPings)
 almanac_package_test(one_address_test one_address_test.py TIER release TIMEOUT 3600 LABELS real-nodes containers turn:3)
 almanac_package_test(floating_test floating_test.py TIER release TIMEOUT 1500 LABELS client containers turn:3)
 almanac_package_test(client_only_test client_only_test.py TIER release TIMEOUT 2400 LABELS client turn:3 ARGS -k gcc -k fetch)

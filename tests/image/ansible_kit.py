@@ -45,6 +45,7 @@ MINIMAL_SETUP = f"""{production.REQUIRED}
 for package in ansible-core curl openssl haproxy; do {nspawn.INSTALL} --download-only $package; done
 {nspawn.INSTALL} --download-only {PROMETHEUS_PACKAGES}
 """
+HELPER = "deploy/ansible/plugins/module_utils/haproxy_helper.py"
 UNITS = "influxd-meta influxdb influxd-gateway haproxy"
 #: The exit status of systemd-nspawn when its host asks for a reboot.
 REBOOT = 133
@@ -62,19 +63,22 @@ def released_file(commit, path):
 
 
 def pack_released(commit, version, packages, folder):
-    """Makes packages of a release from this build's, with that release's programs, examples and units."""
+    """Makes packages of a release from this build's, with that release's programs, examples, units and scripts."""
+    sources = run("git", "-C", ROOT, "ls-tree", "-r", "--name-only", commit).split()
     for name in ("meta", "ctl", "gateway"):
         with tempfile.TemporaryDirectory() as work:
             tree = Path(work, "tree")
             run("dpkg-deb", "--raw-extract", *packages.glob(f"almanac-{name}_*.deb"), tree)
             run("strip", "-o", tree / f"usr/bin/influxd-{name}",
                 Path(released.programs(commit), f"influxd-{name}"))
-            for path in run("git", "-C", ROOT, "ls-tree", "--name-only", commit, "conf/examples/",
-                            "deploy/haproxy.cfg").split():
-                for file in tree.glob(f"usr/share/almanac/examples/{Path(path).name}"):
-                    file.write_text(released_file(commit, path))
-            for file in tree.rglob(f"influxd-{name}.service"):
-                file.write_text(released_file(commit, f"packaging/{file.name}"))
+            for file in (*tree.rglob("usr/share/almanac/examples/*"), *tree.rglob("systemd/system/*"),
+                         *tree.glob("usr/libexec/almanac/gateway-*"), *tree.glob("DEBIAN/p*")):
+                folders = ("conf/examples", "deploy", "packaging", f"packaging/debian/{name}")
+                paths = [HELPER] if file.name == "almanac-haproxy" else [f"{each}/{file.name}" for each in folders]
+                if found := [path for path in paths if path in sources]:
+                    file.write_text(released_file(commit, found[0]))
+                elif file.parent.name == "system":
+                    file.unlink()
             run("env", "-C", tree, "sh", "-c", "find usr -type f -exec md5sum {} + >DEBIAN/md5sums")
             run("sed", "-i", f"s/^Version: .*/Version: {version}/", tree / "DEBIAN/control")
             run("dpkg-deb", "-Znone", "--build", tree, folder)
@@ -310,7 +314,14 @@ class SiteTest(unittest.TestCase):
         for name in names:
             self.assertIn("almanac_gateway_node_up 1",
                           self.admin.shell(f"{production.CURL} https://{name}:8088/metrics"))
+            self.assertIn("almanac_gateway_client_port_guarded 1",
+                          self.admin.shell(f"{production.CURL} https://{name}:8088/metrics"))
             self.hosts[name].shell("systemctl is-active influxd-gateway-refusal.socket")
+
+    def assert_balancers_check(self, path, *names):
+        for name in names:
+            text = (self.hosts[name].root / "etc/haproxy/influxdb.cfg").read_text()
+            self.assertEqual(re.findall(r"(?:httpchk GET|uri-lf) (/ping|/ready|/data-ready)\b", text)[0], path)
 
     def boot_rebooting_hosts(self):
         for host in self.hosts.values():

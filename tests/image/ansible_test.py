@@ -158,6 +158,7 @@ class Life(kit.SiteTest):
         self.assertEqual(len(admin.query("SELECT * FROM leaving..m", "db4")), 1)
         self.assertEqual(self.hosts["db3"].attempt("systemctl is-active influxd-meta influxdb influxd-gateway").stdout,
                          3 * "inactive\n")
+        self.assertEqual(self.hosts["db3"].shell("nft list tables"), "")
         self.play("retire", "-e", "almanac_retire=db3")
         self.play(failure="db3 was retired")
         self.write_inventory(remaining, remaining, BALANCERS, **SETTINGS)
@@ -203,10 +204,50 @@ class Life(kit.SiteTest):
         self.assertEqual(self.play(), ["db2: started the data node with influxdb.conf"])
 
 
+class Gateways(kit.SiteTest):
+    def test_they_go_out_and_in(self):
+        self.boot(self.enterContext(contextlib.ExitStack()), THREE.split(), admin="db1")
+        self.supply_downloads()
+        self.follow("Steps", slice(1))
+        self.write_inventory(THREE, "db2 db3", "db1")
+        self.hosts["db3"].shell("nft 'table ip wall { chain in { type filter hook input priority 0; "
+                                "ip saddr db2 tcp dport 8086 drop; }; }'")
+        self.play("site", "--check", failure=r"db2: cannot connect to db3:8086 \(timed out\)")
+        self.hosts["db3"].shell("nft delete table ip wall")
+        self.play()
+        self.traffic = Traffic(self.admin, ["db1"], 8086, "reader")
+        with repeating(self.traffic.write, 0.2):  # Without gateways, a count can lack points.
+            self.take_them_out()
+        self.put_them_in()
+        self.traffic.count_and_write()
+
+    def take_them_out(self):
+        self.write_inventory(THREE, "db2 db3", "db1", almanac_gateways=False)
+        changes = self.play()
+        self.assertEqual(changes[0], "db1: loaded the load balancer's configuration, which checks /ping")
+        for name in ("db2", "db3"):
+            self.assertEqual(self.client("reader").post(name, "/ready")[0], 404)
+            self.assertEqual(self.hosts[name].shell("nft list tables; find /{etc,usr/lib}/systemd -name "
+                                                    "'influxd-gateway*' ! -type d"), "table inet almanac_firewall\n")
+        self.assert_settled()
+
+    def put_them_in(self):
+        self.write_inventory(THREE, "db2 db3", "db1")
+        self.assertEqual(self.play()[-1], "db1: loaded the load balancer's configuration, which checks /ready")
+        self.assert_gateways("db2", "db3")
+        self.hosts["db3"].shell("/usr/libexec/almanac/gateway-redirect remove")
+        self.assertEqual(stopped(self.play()), ["db3:8088"])
+        self.assert_gateways("db3")
+
+
 class FromTheLastRelease(kit.SiteTest):
     """The clusters have the index type inmem, which is not that of the examples."""
 
-    def assert_upgraded(self, metas, datas):
+    def assert_upgraded(self, metas, datas, balancers):
+        self.assert_balancers_check("/ready", *balancers)
+        for name in balancers:
+            self.hosts[name].shell("test ! -e /run/almanac-haproxy && ! grep -E 'state-file|prepare' /etc/haproxy/*cfg "
+                                   "/etc/systemd/system/haproxy.service.d/* /usr/local/libexec/almanac-haproxy")
         for name in metas:
             self.hosts[name].shell("dpkg-deb --fsys-tarfile /packages/almanac-meta_*.deb | "
                                    "tar -xO ./usr/bin/influxd-meta | "
@@ -261,9 +302,14 @@ class Upgrade(FromTheLastRelease):
             self.play(failure="its shards have the index type inmem")
 
     def upgrade(self):
+        """The first inventory lacks a member, whose gateway therefore does not answer /ready."""
+        self.write_inventory("db1 db2", "db1 db2", BALANCERS)
+        self.assertEqual([node[-4:] for node in stopped(self.play())], 2 * ["8091"] + 2 * ["8088"])
+        self.assert_printed("no gateway answers it on db3:8088")
+        self.assert_balancers_check("/data-ready", *BALANCERS.split())
         self.write_inventory(THREE, THREE, BALANCERS)
-        self.assertEqual([node[-4:] for node in stopped(self.play())], 3 * ["8091"] + 3 * ["8088"])
-        self.assert_upgraded(THREE.split(), THREE.split())
+        self.assertEqual(stopped(self.play()), ["db3:8091", "db3:8088"])
+        self.assert_upgraded(THREE.split(), THREE.split(), BALANCERS.split())
 
     def add_and_retire_a_host(self):
         self.assertFalse(ports.admits("db2", self.hosts["db4"]))
@@ -283,7 +329,7 @@ class Upgrade(FromTheLastRelease):
         command = re.search("Stop them: (ansible .*')", self.output())[1]
         self.admin.shell("LC_ALL=C.UTF-8 " + command.replace("INVENTORY", "/root/cluster/inventory.yml"))
         self.assertEqual(stopped(self.play()), [])
-        self.assert_upgraded(THREE.split(), THREE.split())
+        self.assert_upgraded(THREE.split(), THREE.split(), BALANCERS.split())
 
 
 class TakeOver(FromTheLastRelease):
@@ -318,7 +364,7 @@ class TakeOver(FromTheLastRelease):
             self.assert_settled()
         print(f"{traffic.written} writes and counts", file=sys.stderr)
         self.assertTrue(kept == {file: file.read_text() for file in kept})
-        self.assert_upgraded(production.METAS, production.DATAS)
+        self.assert_upgraded(production.METAS, production.DATAS, ["lb"])
         self.assert_deletes_in_the_next_shard_group(production.DATAS)
 
 

@@ -44,7 +44,7 @@ def add_debian_13(root):
 class UsedHosts(kit.SiteTest):
     def test_hosts_are_reused_replaced_and_retired(self):
         for stage in (self.prepare, self.refuse_a_single_node, self.install, self.drop_users,
-                      self.refuse_a_failing_backend, self.accept_absent_backends, self.replace_a_host,
+                      self.refuse_a_failing_backend, self.accept_a_disabled_backend, self.replace_a_host,
                       self.reinstall_a_system, self.replace_the_admin_host, self.retire_one_of_three):
             print(stage.__name__, file=sys.stderr)
             stage()
@@ -132,19 +132,14 @@ class UsedHosts(kit.SiteTest):
         self.admin.shell("systemctl is-active influxd-backup.timer")
         self.assertTrue(self.client("reader").query("SELECT count(v) FROM telegraf..counted", "db1"))
 
-    def accept_absent_backends(self):
-        """The operator has disabled the failing backend, and a meta server has lost its peers."""
+    def accept_a_disabled_backend(self):
         def tell_haproxy(verb):
             self.hosts["db2"].shell("python3 -c \"import socket; link = socket.socket(socket.AF_UNIX); "
                                     "link.connect('/run/haproxy-influxdb.sock'); "
                                     f"link.sendall(b'{verb} server data/db3:8088\\n'); link.recv(99)\"")
         tell_haproxy("disable")
-        self.hosts["db3"].shell("nft 'table ip wall { chain in { type filter hook input priority 0; "
-                                "tcp dport 8089 tcp flags psh drop; tcp sport 8089 tcp flags psh drop; }; }'")
         self.play()
-        self.assert_printed("the meta node on db3 is not ready")
-        for name in ("db2", "db3"):
-            self.hosts[name].shell("nft delete table ip wall")
+        self.hosts["db2"].shell("nft delete table ip wall")
         tell_haproxy("enable")
         self.wait_for_ok()
 

@@ -116,11 +116,17 @@ class Files(Case):
             self.assertNotRegex(rendering.example(self.site(), file.name), "@|/root/cluster")
 
     def test_the_load_balancer_lists_the_members(self):
-        text = rendering.balancer(self.site(balancer="d"), "d", {"meta": ["data1:8091"], "data": ["y:8088", "x:8088"]})
+        text = rendering.balancer(self.site(balancer="d"), "d", ["y:8088", "x:8088"])[BALANCER_CONFIG]
         nodes = ["  server x:8088 x:8086 verifyhost x", "  server y:8088 y:8086 verifyhost y"]
-        self.assertEqual(re.findall(r"(?m)^  (?:server .*|bind \S+(?= ))", text[BALANCER_CONFIG]), [
-            "  bind :9086", "  bind [::]:9086", *(f"{line} track data/{line.split()[1]}" for line in nodes), *3 * nodes,
-            *2 * ["  server data1 data1:8091 verifyhost data1"]])
+        self.assertEqual(re.findall(r"(?m)^  (?:server .*|bind \S+(?= ))", text), [
+            "  bind :9086", "  bind [::]:9086", *(f"{line} track data/{line.split()[1]}" for line in nodes),
+            *3 * nodes])
+
+    def test_a_load_balancers_check_is_read_from_its_file(self):
+        for check in ("/ready", "/ping"):
+            text = rendering.balancer(self.site(), "b", ["d:8088"], check)[BALANCER_CONFIG]
+            self.assertEqual(survey.health_check(text), check)
+        self.assertEqual(survey.health_check(""), "")
 
     def test_edits_are_noticed(self):
         text = configs.stamped("a = 1\n")

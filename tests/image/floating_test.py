@@ -32,8 +32,7 @@ import yaml  # noqa: E402  # isort: skip
 
 SOURCES = {"a": "10.99.0.1", "b": "10.99.0.2"}
 FLOATING, PORT = "10.99.0.100", 8086
-MEMBERS = {kind: [f"{kind}{number}:{port}" for number in stand_ins.NUMBERS]
-           for kind, port in (("data", 8088), ("meta", 8091))}
+NODES = [f"data{number}:8088" for number in stand_ins.NUMBERS]
 STATEFUL_FIREWALL = """nft 'table ip wall { chain in { type filter hook input priority 0;
   ct state established accept; ip protocol 112 drop; }; }'"""
 
@@ -65,25 +64,20 @@ class Hosts(unittest.TestCase):
             f"print(json.dumps({expression}))")}))
 
     def balance(self, name):
-        return self.call(name, f"balancer.configure({rendering.balancer(self.site, name, MEMBERS)!r})")
+        return self.call(name, f"balancer.configure({rendering.balancer(self.site, name, NODES)!r})")
 
 
 class Balancer(Hosts):
-    def test_only_a_reload_keeps_the_states(self):
+    def test_a_reload_refuses_no_request(self):
         self.assertFalse(self.balance("a"))
         self.cluster.refuse(3)
-        wait_serving("a:8086", 1, 2)
         for reload in (lambda: self.hosts["a"].shell("systemctl reload haproxy"),
                        lambda: self.call("a", "balancer.close_connections()")):
+            former = self.call("a", "helper.ask('show info')").partition("Pid: ")[2].split()[0]
             reload()
-            self.assertEqual(served_during("a:8086", 3), {1, 2})
-        self.call("a", "helper.ask('disable server data/data1:8088; disable server data/data2:8088')")
-        self.hosts["a"].shell("systemctl reload haproxy")
-        self.assertEqual(served_during("a:8086", 1), {None})
-        self.call("a", "helper.ask('enable server data/data2:8088')")
-        wait_serving("a:8086", 2)
-        self.hosts["a"].shell("systemctl restart haproxy")
-        wait_serving("a:8086", 1, 2)
+            self.assertNotIn(None, served_during("a:8086", 3))
+            self.assertNotIn(f"Pid: {former}\n", self.call("a", "helper.ask('show info')"))
+            wait_serving("a:8086", 1, 2)
 
     def test_names_that_resolve_late_need_no_reload(self):
         host, names = self.hosts["a"], self.hosts["a"].root / "etc/hosts"
@@ -98,13 +92,8 @@ class Balancer(Hosts):
         wait_serving("a:8086", 1, 2)
         self.assertEqual(host.shell("cat /proc/$(cat /run/haproxy.pid)/task/*/children"), before)
 
-        names.write_text("127.0.0.1 localhost\n")
-        host.shell("systemctl reload haproxy")
-        self.assertEqual(served_during("a:8086", 3), {1, 2})
-
         names.write_text(known.replace("10.99.0.201", "10.99.0.211"))
-        self.assertEqual(self.call("a", "balancer.follow_addresses()"),
-                         dict.fromkeys(("data1", "meta1"), "10.99.0.211"))
+        self.assertEqual(self.call("a", "helper.follow_addresses()"), {"data1": "10.99.0.211"})
 
     def test_a_host_with_only_ipv6_listens(self):
         self.hosts["a"].shell("ip -4 address flush dev eth0; systemctl restart haproxy")
@@ -193,9 +182,9 @@ socket.socket(type=socket.SOCK_RAW, proto=112).sendto(b"", ("{SOURCES['a']}", 0)
             pc.wait_for(f"the alerts are {expected}", lambda: pending() == set(expected), 120, 1)
         pc.wait_for("all targets are scraped", lambda: len(prometheus.query("up == 1")) == 3, 60, 1)
         wait_alerts()
-        self.cluster.stopped = {1, 2, 3}
+        self.cluster.refuse(1, 2, 3)
         wait_alerts(*(("AlmanacLoadBalancerWithoutNodes", f"{name}:{PORT}") for name in SOURCES))
-        self.cluster.reset()
+        self.cluster.refuse()
         for host in self.hosts.values():
             host.shell("systemctl stop almanac-keepalived")
         wait_alerts(("AlmanacFloatingAddressDown", f"{FLOATING}:{PORT}"),

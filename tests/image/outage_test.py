@@ -166,9 +166,9 @@ class Outage(kit.SiteTest):
         self.assertEqual(pc.request("db1:8086", "GET", "/query?q=SHOW+USERS")[0], 401)
         checks_seconds = 10
         time.sleep(checks_seconds)
-        journal = self.hosts["db1"].shell(f"journalctl --sync; journalctl --unit influxdb --since @{since}")
-        self.assertRegex(journal, r'(?s)SHOW\+USERS[^\n]*" 200 .*SHOW\+USERS[^\n]*" 401 ')
-        self.assertNotIn("/ping", journal)
+        journal = self.hosts["db1"].shell(f"journalctl --sync; journalctl --unit 'influx*' --since @{since}")
+        self.assertRegex(journal, r"(?s)SHOW.USERS[^\n]*\b200\b.*SHOW.USERS[^\n]*\b401\b")
+        self.assertNotRegex(journal, "/ping|/ready")
         # If HAProxy gets no CPU in time to reset a check's connection, the node sees that connection.
         self.assertLess(journal.count("TLS handshake"), checks_seconds / 2, journal)
 
@@ -203,7 +203,7 @@ class Outage(kit.SiteTest):
         self.assertEqual(failed(requests), [])
 
     def cut_a_host(self):
-        """Its meta server is the leader, so the load balancer also has no verdict at first."""
+        """Its meta server is the leader, so the gateways also have no verdict at first."""
         host = self.hosts["db2"]
         self.admin.shell("influxd-ctl transfer-leader db2:8091")
         self.wait_until_both_nodes_serve_all_points()

@@ -30,6 +30,7 @@
     - name: Configure HAProxy
       almanac.cluster.host:
         step: balance
+        keeps_check: true
 
 - name: Remove the host
   hosts: "{{ hostvars.localhost.drained.host | default('!all', true) }}"

@@ -99,6 +99,16 @@
 - name: Close port 8088
   ansible.builtin.import_playbook: parts/firewall.yml
 
+- name: Prepare one load balancer for nodes without gateways
+  hosts: almanac_balancer
+  gather_facts: false
+  any_errors_fatal: true
+  serial: 1
+  tasks:
+    - name: Let HAProxy check /ping, if the gateways are turned off
+      almanac.cluster.host:
+        step: check_only_pings
+
 - name: Start new and stopped data nodes
   hosts: almanac_data
   gather_facts: false

@@ -32,9 +32,8 @@ class LoadBalancer(unittest.TestCase):
     def start_proxy(self, cluster):
         self.address, self.socket = f"{pc.LOOPBACK}:{pc.free_port()}", f"{cluster.root}/haproxy.socket"
         addresses = {":8086": self.address, "18091": str(pc.free_port())}
-        for number, (data, meta) in enumerate(zip(cluster.data, cluster.nodes), 1):
-            addresses |= {f"data{number}:8088": data.tcp, f"data{number}:8086": data.http,
-                          f"meta{number}:8091": meta.http}
+        for number, node in enumerate(cluster.data, 1):
+            addresses |= {f"data{number}:8088": node.tcp, f"data{number}:8086": node.http}
         text = re.sub("|".join(addresses), lambda match: addresses[match[0]],
                       Path(scenario.ROOT, "deploy/haproxy.cfg").read_text())
         text = re.sub(r" ssl .*", "", text)
@@ -145,7 +144,7 @@ class LoadBalancer(unittest.TestCase):
 
             for server in cluster.nodes:
                 server.kill()
-            pc.wait_for("no meta server is left", lambda: set(self.states("meta").values()) == {"DOWN"}, 30, 0.2)
+            time.sleep(FAULT_SECONDS)
             self.wait_in_service(first, second)
             self.assert_counts()
 

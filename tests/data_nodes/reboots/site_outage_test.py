@@ -5,6 +5,9 @@
 Each host has a server, a data node and a gateway. The node `off` never returns, so no leader can tell whether it holds
 handoff for the others.
 """
+import collections
+import concurrent.futures
+import contextlib
 import dataclasses
 import json
 import time
@@ -17,7 +20,7 @@ import operator_kit as kit
 import querier_kit
 import scenario
 from job_kit import DATABASE, lines
-from leader_changes_test import Hosts, retrying_every
+from leader_changes_test import CALL_ERRORS, Hosts, retrying_every
 from scenario import DAY, START, data_node, pc
 from status_kit import status, wait_status
 
@@ -32,6 +35,14 @@ RESAMPLE_SECONDS = 20
 
 def text_of(cluster):
     return " ".join(cluster.ctl("status", "-v").stdout.split())
+
+
+def count_at(address):
+    code, _, body = pc.request(address, "GET", f"/query?db={PAIR}&q=SELECT+count(v)+FROM+m", timeout=30)
+    result = json.loads(body)["results"][0] if code == 200 else {"error": body}
+    if "error" in result:
+        raise ValueError(result["error"])
+    return result["series"][0]["values"][0][1] if "series" in result else 0
 
 
 class ThreeHosts(Hosts, unittest.TestCase):
@@ -79,9 +90,9 @@ class ThreeHosts(Hosts, unittest.TestCase):
     def assert_only_y_serves(self, reason, seconds):
         for _ in range(5 * seconds):
             self.assertEqual(self.reasons(), ["catching-up", reason])
-            self.assertEqual(self.y.count(PAIR), self.written)
+            self.assertEqual([node.count(PAIR) for node in (self.x, self.y)], [self.written] * 2)
             time.sleep(0.2)
-        self.assertLess(self.x.count(PAIR), self.written)
+        self.assertLess(count_at(self.x.gateway.to_http), self.written)
         self.assertGreater(self.x.gateway.metrics()["shards_behind"], 0)
         self.assertEqual(self.y.gateway.metrics()["shards_behind"], 0)
 
@@ -195,6 +206,28 @@ class ThreeHosts(Hosts, unittest.TestCase):
                       self.check_a_new_backlog_still_bars_the_node, self.check_the_advice_leads_to_ok):
             with self.subTest(check.__name__):
                 check()
+
+    def test_no_count_is_short_while_two_hosts_start_together(self):
+        """The clients ask from the first moment, as through a load balancer that checks only the port."""
+        def count_on(node):
+            counts, ending = collections.Counter(), time.monotonic() + 25
+            while time.monotonic() < ending:
+                with contextlib.suppress(*CALL_ERRORS):
+                    counts[count_at(node.http)] += 1
+                time.sleep(0.03)
+            return counts
+        self.begin(retry_seconds=1)
+        self.miss_writes()
+        for node in self.cluster.data:
+            self.cut_power(node)
+        for node in self.cluster.data:
+            for process in (self.server_of(node), node, node.gateway):
+                process.kill()
+        with concurrent.futures.ThreadPoolExecutor() as clients:
+            counts = clients.map(count_on, (self.x, self.y))
+            for process in (self.server_of(self.x), self.server_of(self.y), self.x, self.y):
+                process.start(wait=False)
+        self.assertEqual([set(each) for each in counts], [{self.written}] * 2)
 
     def test_a_host_that_outlived_the_others_is_awaited_if_they_start_together_with_their_servers(self):
         self.begin(retry_seconds=1)

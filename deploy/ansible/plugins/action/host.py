@@ -6,6 +6,7 @@ from pathlib import Path
 
 from ..module_utils import disks
 from ..module_utils.common import CONFIGS, Failure, Json, fail_on, read
+from ..module_utils.survey import CHECK_OF_0_12
 from ..plugin_utils import checks, release, rendering
 from ..plugin_utils.site import address, host_of
 from ..plugin_utils.step import Step, firewall_files
@@ -70,12 +71,23 @@ class ActionModule(Step):
         self.call("update", service, wanted=self._wanted(), uploads=uploads, seconds=self.site.wait_seconds)
         self.report(f"{self.host}: started the {service} node with {', '.join(found['changes'])}")
 
-    def balance(self) -> None:
-        """Lists the cluster's members, even those that the inventory lacks."""
-        members = {service: [node for node in nodes if not self.site.mark(host_of(node), "retired").exists()]
-                   for service, nodes in self.cluster().members().items()}
-        found = self.call("balance", files=rendering.balancer(self.site, self.host, members))
-        self.report(f"{self.host}: loaded the load balancer's configuration", found["is_changed"])
+    def check_only_pings(self) -> None:
+        """A node without a gateway fails /ready. An interrupted run may have written /ping, but not loaded it."""
+        if not self.site.options["gateways"] and self.variables["surveyed"]["health_check"] in ("/ready", "/ping"):
+            self.balance()
+
+    def balance(self, keeps_check: bool = False) -> None:
+        """Lists the cluster's data nodes, even those that the inventory lacks."""
+        nodes = [node for node in self.cluster().members()["data"]
+                 if not self.site.mark(host_of(node), "retired").exists()]
+        present = self.variables["surveyed"]["health_check"]
+        check = present if keeps_check and present else self._choose_check(present, nodes)
+        if check == CHECK_OF_0_12:
+            self.warn(f"{self.host}: the load balancer keeps its configuration, its list of nodes and its certificate "
+                      "until site has upgraded all data nodes")
+            return
+        found = self.call("balance", files=rendering.balancer(self.site, self.host, nodes, check))
+        self.report(f"{self.host}: loaded the load balancer's configuration, which checks {check}", found["is_changed"])
 
     def configure_floating(self) -> None:
         text = self.site.floating_address and rendering.keepalived(self.site, self.host, self.floating_surveys())
@@ -107,13 +119,12 @@ class ActionModule(Step):
     def check_backends(self) -> None:
         """Fails only for a fault between the load balancer and a node. `status` judges the nodes themselves."""
         names = []
-        for service in CONFIGS:
-            for host in self.site.groups[service]:
-                if self.cluster().is_serving(host, service):
-                    names.append(f"{service}/{address(host, service) if service == 'data' else host}")
-                else:
-                    self.warn(f"the {service} node on {host} is not ready, so this run cannot check that the load "
-                              "balancers reach it")
+        for host in self.site.groups["data"]:
+            if self.cluster().status_of(host, "/ping") == 204:
+                names.append(f"data/{address(host, 'data')}")
+            else:
+                self.warn(f"the data node on {host} does not respond, so this run cannot check that the load balancers "
+                          "reach it")
         self.call("check_backends", names=names)
 
     def retire(self) -> None:
@@ -122,6 +133,17 @@ class ActionModule(Step):
         for warning in found["kept"]:
             self.warn(f"{self.host}: {warning}")
         self.report(f"{self.host} is retired; remove it from the inventory")
+
+    def _choose_check(self, present: str, nodes: list[str]) -> str:
+        """A load balancer changes its check only to one that every node answers."""
+        if not self.site.options["gateways"]:
+            return "/ping"
+        if present == "/ready" or not (lacking := [
+                node for node in nodes if self.cluster().status_of(host_of(node), "/ready") not in (200, 503)]):
+            return "/ready"
+        self.warn(f"the load balancers cannot check /ready yet, because no gateway answers it on {', '.join(lacking)}; "
+                  "list each data node in the inventory or remove it from the cluster, and run site")
+        return present or "/ping"
 
     def _wanted(self) -> dict[str, Json]:
         wanted = {service: rendering.node(self.site, self.host, service)

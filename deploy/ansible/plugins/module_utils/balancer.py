@@ -5,6 +5,7 @@ import csv
 import itertools
 import re
 import shlex
+import shutil
 import tempfile
 import time
 from collections.abc import Iterator
@@ -23,25 +24,23 @@ CLOSING = "proc.almanac_closing"
 _UNIT = UNITS["balancer"]
 _DEFAULTS = "/etc/default/haproxy"
 _DROP_IN = "/etc/systemd/system/haproxy.service.d/almanac.conf"
+_VARIABLES = "/run/almanac-haproxy.env"
+_STATES_OF_0_12 = "/run/almanac-haproxy"
 _TIMEOUT_SECONDS = 30
 _BUFFER_SIZE = re.compile(r"(?m)^[ \t]*tune\.bufsize\s+(\d+)(k?)")
 _DROP_IN_START = f"""\
-[Unit]
-# HAProxy takes every node for fit until its first check, so a node on this host starts after that check.
-Before=influxdb.service
-
 [Service]
-EnvironmentFile=-{helper.FOLDER}/environment
-ExecStartPre={HELPER} prepare
-ExecStartPost={HELPER} watch
-ExecStartPost=/bin/sleep 2
+EnvironmentFile=-{_VARIABLES}
+ExecStartPre=/bin/sh -c '{{ [ ! -e /proc/net/if_inet6 ] || echo ALMANAC_IPV6=1; }} >{_VARIABLES}'
+ExecStartPost=-{HELPER} watch
 # Finishes the open requests at a stop.
 KillSignal=SIGUSR1
 """
-_RELOAD = f"""\
+#: Debian's own command needs the package procps.
+_RELOAD = """\
 ExecReload=
-ExecReload=/usr/sbin/haproxy -Ws -f $CONFIG -c -q $EXTRAOPTS{{}}
-ExecReload={HELPER} reload $MAINPID
+ExecReload=/usr/sbin/haproxy -Ws -f $CONFIG -c -q $EXTRAOPTS{}
+ExecReload=/bin/sh -c 'kill -USR2 $MAINPID'
 """
 #: Our file comes last, so that its section `defaults` applies to no other site.
 _LOAD_BY_COMMAND = f"""\
@@ -104,18 +103,20 @@ def _backends() -> list[Json]:
             for row in csv.DictReader(helper.ask("show stat -1 4 -1").splitlines())]
 
 
+def _worker() -> list[str]:
+    return re.findall(r"(?m)^Pid: \d+", helper.ask("show info"))
+
+
 def _load() -> None:
     """systemctl can report success for a reload that has failed, so this waits for the new process."""
-    former = helper.worker()
+    former = _worker()
     attempt("systemctl", "reset-failed", _UNIT)
-    with helper.keeping_states():  # The operator's own ExecReload does not.
-        is_accepted = attempt("systemctl", "reload" if BALANCER_CONFIG in _loaded_files() else "restart",
-                              _UNIT).returncode == 0
-        if is_accepted and BALANCER_CONFIG not in _loaded_files():
-            raise Failure(f"your own ExecStart of {_UNIT} does not load the cluster's file; add -f {BALANCER_CONFIG} "
-                          f"to EXTRAOPTS in {_DEFAULTS}, and $EXTRAOPTS to that command")
-        if not is_accepted or not wait_until(lambda: helper.worker() not in ([], former), _TIMEOUT_SECONDS):
-            raise Failure(f"HAProxy has not loaded {BALANCER_CONFIG}:", *journal(_UNIT))
+    done = attempt("systemctl", "reload" if BALANCER_CONFIG in _loaded_files() else "restart", _UNIT)
+    if done.returncode == 0 and BALANCER_CONFIG not in _loaded_files():
+        raise Failure(f"your own ExecStart of {_UNIT} does not load the cluster's file; add -f {BALANCER_CONFIG} "
+                      f"to EXTRAOPTS in {_DEFAULTS}, and $EXTRAOPTS to that command")
+    if done.returncode != 0 or not wait_until(lambda: _worker() not in ([], former), _TIMEOUT_SECONDS):
+        raise Failure(f"HAProxy has not loaded {BALANCER_CONFIG}:", *journal(_UNIT))
 
 
 def configure(files: dict[str, str]) -> bool:
@@ -125,7 +126,7 @@ def configure(files: dict[str, str]) -> bool:
     pending, unit, defaults = PENDING / "balancer", _operators_unit(), read(_DEFAULTS)
     files = files | {BALANCER_CONFIG: _with_largest_buffer(files[BALANCER_CONFIG])}
     if (all(read(path) == text for path, text in {**files, _DROP_IN: drop_in(unit, defaults)}.items())
-            and not pending.exists() and helper.worker() and unit_property(_UNIT, "UnitFileState") == "enabled"):
+            and not pending.exists() and _worker() and unit_property(_UNIT, "UnitFileState") == "enabled"):
         return False
     write(pending, "")
     for path in (AUTHORITY, CERTIFICATE):
@@ -137,9 +138,10 @@ def configure(files: dict[str, str]) -> bool:
     if configs.is_edited(read(BALANCER_CONFIG)):
         write(BALANCER_CONFIG + ".before-ansible", read(BALANCER_CONFIG))
     write(BALANCER_CONFIG, files[BALANCER_CONFIG], 0o640)
-    write(HELPER, files[HELPER], 0o755)
     write(_DROP_IN, drop_in(unit, defaults), 0o644)
     run("systemctl", "daemon-reload")
+    write(HELPER, files[HELPER], 0o755)  # Only now, because the unit of 0.12.0 does not start with this helper.
+    shutil.rmtree(_STATES_OF_0_12, ignore_errors=True)
     run("systemctl", "enable", _UNIT)
     _load()
     pending.unlink()
@@ -157,15 +159,8 @@ def close_connections() -> None:
     _load()
 
 
-def follow_addresses() -> dict[str, str]:
-    """Returns the hosts that have moved."""
-    if not all(backend["addr"] for backend in _backends() if backend["# pxname"] in helper.SECTIONS):
-        _load()  # With the configuration of an earlier release, only a reload resolves a name that has failed.
-    return helper.follow_addresses()
-
-
 def check_backends(names: list[str]) -> None:
-    """The status 409 passes: the node has responded, and the meta servers keep clients away from it on purpose."""
+    """The status 503 passes: the gateway has responded, and keeps clients away from its node on purpose."""
     def problems() -> Iterator[str]:
         backends = {backend["name"]: backend for backend in _backends()}
         for name in names:
@@ -173,7 +168,7 @@ def check_backends(names: list[str]) -> None:
                 yield f"HAProxy lacks the backend {name}; see journalctl -u haproxy"
             elif backends.get(name, found)["status"] == "MAINT":  # The operator has disabled it.
                 continue
-            elif not found["check_status"].endswith("L7OK") and found["check_code"] != "409":
+            elif not found["check_status"].endswith("L7OK") and found["check_code"] != "503":
                 yield (f"HAProxy's check of {name} at {found['addr']} fails ({found['check_desc'] or found['status']})"
                        "; check that node, the firewalls, and the address of that name on this host")
     if not wait_until(lambda: not any(problems()), _TIMEOUT_SECONDS):
@@ -195,7 +190,7 @@ def retire(directory: str) -> Iterator[str]:
     Path(HELPER).unlink(missing_ok=True)
     if is_running(_UNIT):
         run("systemctl", "reload", _UNIT)
-        if not wait_until(lambda: not helper.worker(), _TIMEOUT_SECONDS):
+        if not wait_until(lambda: not _worker(), _TIMEOUT_SECONDS):
             raise Failure("HAProxy still serves the cluster after a reload:", *journal(_UNIT))
     for path in (AUTHORITY, CERTIFICATE):
         text = read(path)

@@ -99,6 +99,11 @@ def installed_version(package: str) -> str:
     return version if state == "installed" else ""
 
 
+def has_remains(package: str) -> bool:
+    """This includes a package that is installed in part, or removed but not purged."""
+    return attempt("dpkg-query", "-W", "-f", "${db:Status-Status}", package).stdout not in ("", "not-installed")
+
+
 def has_package(package: Json) -> bool:
     """Also compares the checksums, because two builds can have one version."""
     return bool(installed_version(package["name"]) == package["version"] and package["sums"]
@@ -121,10 +126,13 @@ def choose_package(builds: list[Json]) -> Json:
                   "release has its folder static:", *(done.stdout + done.stderr).splitlines()[-10:])
 
 
-def install_packages(*packages: str) -> None:
+def apt_get(*arguments: str) -> None:
     attempt("dpkg", "--configure", "--pending")  # After an interruption, apt-get refuses to work without this.
-    run("apt-get", "-q", "-y", "-o", "DPkg::Lock::Timeout=300", "-o", "Dpkg::Options::=--force-confold", "install",
-        "--reinstall", "--no-remove", "--no-install-recommends", *packages)
+    run("apt-get", "-q", "-y", "-o", "DPkg::Lock::Timeout=300", "-o", "Dpkg::Options::=--force-confold", *arguments)
+
+
+def install_packages(*packages: str) -> None:
+    apt_get("install", "--reinstall", "--no-remove", "--no-install-recommends", *packages)
 
 
 def journal(unit: str) -> list[str]:

@@ -15,7 +15,8 @@ PARSER_PACKAGE = "python3-tomli"
 _STAMP = "# Written by almanac.cluster.site. Change the inventory, not this file. Checksum: "
 #: Values of earlier releases' examples, which are therefore not an operator's edits.
 _FORMER_VALUES = {"hinted-handoff.retry-max-interval": "10s", "meta.new-user-rights": "none",
-                  "shards.auto-refill": True}
+                  "shards.auto-refill": True, "http.suppress-write-log": True,
+                  "http.access-log-status-filters": ["200", "3xx", "4xx", "5xx"]}
 #: With another value, a member would lose its identity or its files.
 _PERMANENT_KEYS = ("hostname", "meta.dir", "data.dir", "data.wal-dir", "hinted-handoff.dir")
 

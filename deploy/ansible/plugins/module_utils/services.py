@@ -11,11 +11,16 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from . import configs, disks
-from .common import (AUTHORITY, CONFIGS, DATA_PROGRAM, DATA_UNIT, PENDING, REPAIR_SCRIPT, Failure, Json, attempt, erase,
-                     has_package, install_packages, journal, read, run, wait_until, write)
+from .common import (AUTHORITY, CONFIGS, DATA_PROGRAM, DATA_UNIT, PENDING, REPAIR_SCRIPT, Failure, Json, apt_get,
+                     attempt, erase, has_package, has_remains, install_packages, journal, read, run, wait_until, write)
 from .survey import UNITS, is_running, membership, settings_of, unit_property
 
 GATEWAY = "influxd-gateway.service"
+GATEWAY_DROP_INS = f"/etc/systemd/system/{GATEWAY}.d"
+_GATEWAY_PACKAGE = "almanac-gateway"
+_REDIRECT = Path("/usr/libexec/almanac/gateway-redirect")
+#: Exists while the node's ports are open only through its gateway.
+_REDIRECT_STATE = Path("/var/lib/influxd-gateway/redirect")
 _PROBES = {"meta": [(8091, "/live")], "data": [(8088, "/status"), (8086, "/ping")]}
 
 
@@ -48,6 +53,15 @@ def _restore_meta_servers(servers: list[str]) -> None:
     shutil.chown(folder / "client.json", "influxdb")
 
 
+def _stop_and_purge_gateway() -> None:
+    """The gateway stops first, and finishes its requests: a check of /ping does not notice maintenance."""
+    attempt("systemctl", "stop", GATEWAY)  # An interrupted purge may have removed the unit.
+    run("systemctl", "stop", UNITS["data"])
+    for file in Path(GATEWAY_DROP_INS).glob("almanac*.conf"):
+        file.unlink()
+    apt_get("purge", _GATEWAY_PACKAGE)  # This opens the node's ports.
+
+
 class Service:
     def __init__(self, name: str, all_wanted: dict[str, Json]) -> None:
         """`all_wanted` describes each service of the host, because they share the certificate."""
@@ -59,6 +73,10 @@ class Service:
         if (program := self.wanted.get("program")) and digest(DATA_PROGRAM) != program["digest"]:
             uploads.append(program["path"])
         changes = [Path(path).name for path in (*uploads, *self._changed_files())]
+        if self._loses_gateway():
+            changes.append("no gateway")
+        elif not changes and GATEWAY in self.units and not _REDIRECT_STATE.exists():
+            changes = ["a gateway"]  # The client port is guarded only once the node has started behind it.
         if not changes and (PENDING / self.name).exists():
             changes = ["the files of an earlier run"]
         is_member = bool(membership(self.name, settings_of(self.name)))
@@ -71,6 +89,8 @@ class Service:
         """Installs and restarts. `uploads` maps paths on the admin host to their copies here."""
         write(PENDING / self.name, "")
         self._install(uploads)
+        if self._loses_gateway():
+            _stop_and_purge_gateway()
         run("systemctl", "stop", *self.units)
         self.start(seconds)
         (PENDING / self.name).unlink()
@@ -93,6 +113,9 @@ class Service:
             return all(map(is_running, self.units)) and all(_responds(*probe) for probe in _PROBES[self.name])
         if not wait_until(is_up, seconds):
             raise Failure(f"{UNITS[self.name]} did not respond within {seconds} s:", *journal(UNITS[self.name]))
+
+    def _loses_gateway(self) -> bool:
+        return self.name == "data" and GATEWAY not in self.units and has_remains(_GATEWAY_PACKAGE)
 
     def _changed_files(self) -> list[str]:
         return [path for path, text in self.wanted["files"].items() if read(path) != text]
@@ -141,5 +164,7 @@ def retire(services: list[str], directory: str) -> None:
     units = [UNITS[service] for service in services] + ([GATEWAY] if "data" in services else [])
     if present := [unit for unit in units if unit_property(unit, "LoadState") == "loaded"]:
         run("systemctl", "disable", "--now", *present)
+    if "data" in services and _REDIRECT_STATE.exists():
+        run(_REDIRECT, "remove")
     erase([*(CONFIGS[service] for service in services), AUTHORITY, "/etc/influxdb/host.crt", "/etc/influxdb/host.key"],
           directory)

@@ -2,14 +2,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Finds out what a host runs, and whether that belongs to this cluster. It changes nothing."""
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
 from . import configs, disks, firewall, floating, network
-from .common import (AUTHORITY, BALANCER_CONFIG, CONFIGS, Failure, Json, attempt, choose_package, installed_version,
-                     read, run)
+from .common import (AUTHORITY, BALANCER_CONFIG, CONFIGS, Failure, Json, attempt, choose_package, has_remains,
+                     installed_version, read, run)
 
 UNITS = {"meta": "influxd-meta.service", "data": "influxdb.service", "balancer": "haproxy.service"}
+CHECK_OF_0_12 = "/data-ready"
 _SECRET_KEYS = {"meta": "meta.internal-shared-secret", "data": "meta.meta-internal-shared-secret"}
 
 
@@ -80,9 +82,10 @@ def data_disk(settings: Json, chosen: Json) -> Json:
             "single_files": [file for file in files if Path(file).exists()]}
 
 
-def _has_single_package() -> bool:
-    """This includes a removed package, which can still be purged."""
-    return attempt("dpkg-query", "-W", "-f", "${db:Status-Status}", "influxdb").stdout not in ("", "not-installed")
+def health_check(text: str) -> str:
+    """The path with which this configuration of HAProxy checks a data node. Empty if it has none."""
+    found = re.search(r"(?m)^\s*option httpchk GET (\S+)", text)
+    return CHECK_OF_0_12 if f"uri-lf {CHECK_OF_0_12}" in text else found[1] if found else ""
 
 
 def survey(request: Json) -> Json:
@@ -106,8 +109,9 @@ def survey(request: Json) -> Json:
             elif not is_set_up:
                 unused_ports.append(port)
     return {"problems": problems, "members": members, "boot_id": boot_id(), "unused_ports": unused_ports,
-            "open_ports": listening + unused_ports, "disk": disk, "has_single_package": _has_single_package(),
+            "open_ports": listening + unused_ports, "disk": disk, "has_single_package": has_remains("influxdb"),
             "network": network.describe(request["data_hosts"]), "admitted": firewall.admitted(),
+            "health_check": health_check(read(BALANCER_CONFIG)),
             "running_version": installed_version("almanac-meta") if is_running(UNITS["meta"]) else "",
             "floating": floating.survey(request["floating_address"]) if request["floating_address"] else {},
             "packages": {package["name"]: package["path"] for package in packages}}

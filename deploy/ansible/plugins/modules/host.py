@@ -8,7 +8,7 @@ import time
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils import balancer, firewall, floating, network, services, survey
+from ..module_utils import balancer, firewall, floating, haproxy_helper, network, services, survey
 from ..module_utils.common import CONFIGS, Failure, Json, wait_until
 
 DOCUMENTATION = """
@@ -50,7 +50,7 @@ def perform(step: str, service: str, request: Json) -> Json:
     if step == "balance":
         return {"is_changed": balancer.configure(request["files"])}
     if step == "follow_addresses":
-        return {"moved": balancer.follow_addresses()}
+        return {"moved": haproxy_helper.follow_addresses()}
     if step == "install_firewall":
         resolved = [address for name in request["names"] for address in network.resolve(name)]
         return {"change": firewall.perform(request["files"], "install", *sorted({*request["callers"], *resolved}))}

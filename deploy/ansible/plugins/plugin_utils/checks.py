@@ -13,8 +13,8 @@ CLOCK_OFFSET_SECONDS_MAX = 5
 _OLDEST_RELEASE = (0, 12, 0)
 PURGE_WARNING = "`apt purge influxdb` erases all data in /var/lib/influxdb"
 #: The ports that each service calls.
-_CALLS = {"meta": {"meta": [8091, 8089], "data": [8088, 8086]}, "data": {"meta": [8091], "data": [8088]},
-          "balancer": {"meta": [8091], "data": [8086]}}
+_CALLS = {"meta": {"meta": [8091, 8089], "data": [8088, 8086]}, "data": {"meta": [8091], "data": [8088, 8086]},
+          "balancer": {"data": [8086]}}
 
 
 def clock_problems(sent: float, began: float, ended: float, received: float) -> Iterator[str]:

@@ -93,13 +93,12 @@ class Cluster:
         return [host_of(lease.get("address", "")) for lease in self.ask("leases")["leases"]
                 if lease["name"] == "continuous_querier"]
 
-    def is_serving(self, host: str, service: str) -> bool:
-        """Makes a load balancer's check of a node from the admin host."""
-        port, path = {"meta": (8091, "/ready"), "data": (8086, "/ping")}[service]
-        with contextlib.suppress(OSError, http.client.HTTPException), self._connect(f"{host}:{port}", 10) as link:
+    def status_of(self, host: str, path: str) -> int:
+        """Makes a load balancer's check of a data node from the admin host. Returns 0 without a response."""
+        with contextlib.suppress(OSError, http.client.HTTPException), self._connect(f"{host}:8086", 10) as link:
             link.request("GET", path)
-            return link.getresponse().status < 300
-        return False
+            return link.getresponse().status
+        return 0
 
     def _connect(self, target: str, timeout: float) -> "contextlib.closing[http.client.HTTPSConnection]":
         context = ssl.create_default_context(cafile=self.site.directory / "authority.pem")

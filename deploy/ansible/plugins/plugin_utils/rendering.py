@@ -12,7 +12,7 @@ from ..module_utils import balancer as haproxy
 from ..module_utils import configs, disks, floating, haproxy_helper
 from ..module_utils.common import (AUTHORITY, BALANCER_CONFIG, CONFIGS, DATA_UNIT, REPAIR_SCRIPT, Failure, Json,
                                    attempt, read, write)
-from ..module_utils.services import digest
+from ..module_utils.services import GATEWAY_DROP_INS, digest
 from . import index_type, release
 from .site import Site, address, host_of
 
@@ -64,11 +64,11 @@ def node(site: Site, host: str, service: str) -> Json:
         files[REPAIR_SCRIPT] = (EXAMPLES / Path(REPAIR_SCRIPT).name).read_text(encoding="utf-8")
         files[DATA_UNIT] = configs.stamped(example(site, "influxdb.service"))
         if site.options["gateways"]:
-            files["/etc/systemd/system/influxd-gateway.service.d/almanac.conf"] = (
+            files[f"{GATEWAY_DROP_INS}/almanac.conf"] = (
                 _GATEWAY_DROP_IN + (_REFUSAL_DROP_IN if site.options["refusal"] else ""))
             # A change of the servers is no reason to restart a data node, so this file follows with its next update.
             servers = ",".join(address(server, "meta") for server in site.groups["meta"])
-            wanted["deferred_files"] = {"/etc/systemd/system/influxd-gateway.service.d/almanac-servers.conf":
+            wanted["deferred_files"] = {f"{GATEWAY_DROP_INS}/almanac-servers.conf":
                                         f"[Service]\nEnvironment=INFLUXD_GATEWAY_META_SERVERS={servers}\n"}
         wanted |= {"program": {"path": str(site.program), "digest": digest(site.program)},
                    "has_gateway": site.options["gateways"]}
@@ -89,11 +89,12 @@ def _metrics_rules(site: Site) -> str:
 """
 
 
-def balancer(site: Site, host: str, members: dict[str, list[str]]) -> dict[str, str]:
-    """The files of a load balancer. `members` has the addresses of the cluster's nodes."""
+def balancer(site: Site, host: str, nodes: list[str], health_check: str = "/ready") -> dict[str, str]:
+    """The files of a load balancer. `nodes` are the TCP addresses of the data nodes."""
     def servers(match: re.Match[str]) -> str:
-        return "".join(match[1].replace(match[2] + "1", host_of(each)) for each in sorted(members[match[2]]))
-    text = re.sub(r"(  server (data|meta)1\b.*\n)(  server .*\n)*", servers, example(site, "haproxy.cfg"))
+        return "".join(match[1].replace("data1", host_of(each)) for each in sorted(nodes))
+    text = re.sub(r"(  server data1\b.*\n)(  server .*\n)*", servers, example(site, "haproxy.cfg"))
+    text = text.replace("httpchk GET /ready", f"httpchk GET {health_check}")
     rules = _metrics_rules(site) + (_CLOSING_RULE if site.floating_address else "")
     text = re.sub(r"(bind \S*):8086", rf"\1:{site.client_port}", text)
     text = text.replace("  option forwardfor\n", f"  option forwardfor\n{rules}")
