@@ -29,6 +29,8 @@ import process_cluster as pc  # noqa: E402
 
 CONTENDERS = 20
 KILLS = 6
+#: A new leader renews every lease, so a few kills in quick succession can keep each with its first holder.
+FURTHER_KILLS_MAX = 40
 NAMES = ("continuous_querier", "b", "c")
 #: Servers' clocks, in seconds from the right one.
 CLOCKS = (-faults.DAY, 0, faults.DAY)
@@ -164,30 +166,37 @@ def run(kills, seed):
                 node.environment = faults.Clock(os.path.join(node.root, "clock"), ahead).environment()
         cluster.form()
         with Contest(cluster.nodes, seed) as contest:
-            for _ in range(kills):
+            while len(gaps) < kills or (len(gaps) < kills + FURTHER_KILLS_MAX
+                                        and not all(count_reached(contest.answers(), contest.days(), gaps).values())):
                 gaps.append(kill_leader(cluster, contest, at_random))
-        report(contest.answers(), contest.days(), gaps, time.monotonic() - began)
+        report(contest.answers(), contest.days(), gaps, time.monotonic() - began, kills)
 
 
-def report(answers, days, gaps, seconds):
+def count_reached(answers, days, gaps):
+    counts = collections.Counter(a.status for a in answers)
+    grants = {(a.name, a.token, a.owner) for a in answers if a.is_granted}
+    owners = {(name, owner) for name, _, owner in grants}
+    reached = {"killed leader": len(gaps), "grant": len(grants), "renewal": counts[200] - len(grants),
+               "refusal": counts[409], "further holder": len(owners) - len(dict(owners))}
+    if os.path.exists(faults.FAKETIME):
+        reached["leader with another clock"] = len(days) - 1
+    return reached
+
+
+def report(answers, days, gaps, seconds, kills):
     """Prints the figures; raises where something was wrong, or too little was done."""
     counts = collections.Counter(a.status for a in answers)
     known = [a for a in answers if a.status]
-    holders, kills = len({(a.name, a.token) for a in known}), len(gaps)
+    holders = len({(a.name, a.token) for a in known})
     print("%d kills in %.0f s: %d answers (%d granted, %d refused), %d without a known outcome; %d holders; "
           "expirations %s days off; without a grant for %.1f s at most"
-          % (kills, seconds, len(known), counts[200], counts[409], counts[0], holders, sorted(days), max(gaps)), flush=True)
+          % (len(gaps), seconds, len(known), counts[200], counts[409], counts[0], holders, sorted(days), max(gaps)), flush=True)
     wrong = lease_judge.judge(answers, DURATION)
     if wrong:
         raise pc.ClusterError("%d violations: %s" % (len(wrong), "\n".join(wrong[:10])))
     if len(known) < ANSWERS_MIN * kills or counts[200] < GRANTS_MIN * kills or holders < HOLDERS_MIN * kills:
         raise pc.ClusterError("too little happened to prove anything")
-    grants = {(a.name, a.token, a.owner) for a in known if a.is_granted}
-    owners = {(name, owner) for name, _, owner in grants}
-    reached = {"killed leader": kills, "grant": len(grants), "renewal": counts[200] - len(grants), "refusal": counts[409],
-               "further holder": len(owners) - len(dict(owners))}
-    if os.path.exists(faults.FAKETIME):
-        reached["leader with another clock"] = len(days) - 1
+    reached = count_reached(answers, days, gaps)
     coverage_kit.report(reached, reached, kills >= KILLS)
 
 
