@@ -5,7 +5,6 @@
 Each host has a server, a data node and a gateway. The node `off` never returns, so no leader can tell whether it holds
 handoff for the others.
 """
-import collections
 import concurrent.futures
 import contextlib
 import dataclasses
@@ -209,13 +208,15 @@ class ThreeHosts(Hosts, unittest.TestCase):
 
     def test_no_count_is_short_while_two_hosts_start_together(self):
         """The clients ask from the first moment, as through a load balancer that checks only the port."""
-        def count_on(node):
-            counts, ending = collections.Counter(), time.monotonic() + 25
-            while time.monotonic() < ending:
+        def short_counts(node):
+            counts, began = {}, time.monotonic()
+            while (seconds := time.monotonic() - began) < 25:
                 with contextlib.suppress(*CALL_ERRORS):
-                    counts[count_at(node.http)] += 1
+                    count = count_at(node.http)
+                    counts[f"from {seconds:.2f} to {time.monotonic() - began:.2f} s"] = count
                 time.sleep(0.03)
-            return counts
+            self.assertIn(self.written, counts.values())
+            return {when: count for when, count in counts.items() if count != self.written}
         self.begin(retry_seconds=1)
         self.miss_writes()
         for node in self.cluster.data:
@@ -224,10 +225,12 @@ class ThreeHosts(Hosts, unittest.TestCase):
             for process in (self.server_of(node), node, node.gateway):
                 process.kill()
         with concurrent.futures.ThreadPoolExecutor() as clients:
-            counts = clients.map(count_on, (self.x, self.y))
+            counts = clients.map(short_counts, (self.x, self.y))
             for process in (self.server_of(self.x), self.server_of(self.y), self.x, self.y):
                 process.start(wait=False)
-        self.assertEqual([set(each) for each in counts], [{self.written}] * 2)
+        short = list(counts)
+        self.cluster.own_root = not any(short)  # A wrong answer may not recur, so keep the logs.
+        self.assertFalse(any(short), f"{short}; the cluster's files stay in {self.cluster.root}")
 
     def test_a_host_that_outlived_the_others_is_awaited_if_they_start_together_with_their_servers(self):
         self.begin(retry_seconds=1)
