@@ -27,7 +27,7 @@ include(${CMAKE_CURRENT_LIST_DIR}/dependencies.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/precompiled.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/targets.cmake)
 
-foreach(layer base tls credentials model wire http client)
+foreach(layer base tls credentials influxql model wire http client)
   add_subdirectory(${PROJECT_SOURCE_DIR}/src/${layer})
 endforeach()
 target_compile_features(almanac INTERFACE cxx_std_20)

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "influxql/tokens.h"
 #include "wire/point_codec.h"
 #include "wire/protobuf/backward_writer.h"
 #include "wire/protobuf/field_reader.h"
@@ -22,18 +23,6 @@ constexpr std::size_t kDeletedNameBytesMax = 255;
 /// While the leader is away, the entries beyond this number count in the same way.
 constexpr std::size_t kLoggedDeletesMax = 1000;
 
-/// A node quotes an unusual name, and escapes its quotes, backslashes and line feeds.
-std::string UnquoteName(std::string_view text) {
-  if (text.size() < 2 || !text.starts_with('"')) return std::string(text);
-  std::string name;
-  for (std::size_t at = 1; at + 1 < text.size(); ++at) {
-    const bool is_escape = text[at] == '\\';
-    if (is_escape) ++at;
-    name += is_escape && text[at] == 'n' ? '\n' : text[at];
-  }
-  return name;
-}
-
 }  // namespace
 
 Deleted ParseDeleted(std::string_view message) {
@@ -47,7 +36,8 @@ Deleted ParseDeleted(std::string_view message) {
     if (field.number == 1) text = field.bytes;
     if (field.number == 2) what.database = field.bytes;
   }
-  if (text.starts_with(kDropDatabase)) what = {UnquoteName(text.substr(kDropDatabase.size()))};
+  if (text.starts_with(kDropDatabase))
+    what = {influxql::Tokenizer(text.substr(kDropDatabase.size())).Next().Name()};
   if (text.starts_with(kDropShard)) {
     what = {.shard = ParseUnsigned(text.substr(kDropShard.size())).value_or(0)};
   }

@@ -19,9 +19,9 @@ almanac_library(model
     conditions/disks.cc apply/apply_disks.cc conditions/maintenance.cc apply/apply_maintenance.cc
     apply/apply_database_moves.cc apply/moving_groups.cc conditions/evidence.cc apply/evidence_rules.cc
     placement/capacity.cc placement/homes.cc apply/apply_homes.cc apply/home_rules.cc events/describe_homes.cc
-    apply/apply_runners.cc queries/parse_reach.cc queries/query_access.cc queries/query_reach.cc queries/query_tokens.cc
+    apply/apply_runners.cc queries/query_access.cc queries/query_reach.cc
     directory_name.cc state_digest.cc apply/subscription_url.cc user.cc
-  DEPS almanac_base)
+  DEPS almanac_base almanac_influxql)
 
 almanac_test(model_structures_test PROGRAM property_tests OPTIMIZED TIER slow PRESETS release asan tsan
   SOURCES containers/persistent_map_test.cc containers/persistent_sequence_test.cc containers/search_column_test.cc index/shard_table_test.cc

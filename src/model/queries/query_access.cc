@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 #include "model/queries/query_access.h"
-#include "model/queries/query_tokens.h"
+#include "influxql/statements.h"
 
 #include <algorithm>
 #include <utility>
@@ -20,11 +20,12 @@ bool MayReadDatabase(const User& user, std::string_view database) {
 
 std::optional<std::set<std::string>> FindSourceDatabases(std::string_view database,
                                                          std::string_view statement) {
-  return ScanQuery(database, statement).transform([](const ScannedQuery& query) {
-    std::set<std::string> databases;
-    for (const QueryMeasurement& source : query.sources) databases.insert(source.database);
-    return databases;
-  });
+  return influxql::ReadStoredQuery(database, statement)
+      .transform([](const influxql::Statement& query) {
+        std::set<std::string> databases;
+        for (const influxql::Measurement& source : query.sources) databases.insert(source.database);
+        return databases;
+      });
 }
 
 std::optional<QueryLeak> FindQueryLeak(const PublicState& state, std::string_view database,

@@ -17,8 +17,8 @@
 namespace almanac::model {
 
 /// The databases that a CREATE CONTINUOUS QUERY statement of `database` reads, also in subqueries.
-/// Nothing if the text is not in the form that data nodes store. ParseQueryReach() guesses in that
-/// case, and its results are part of the log's meaning, so it cannot serve here.
+/// Nothing if the text is not in the form that data nodes store. influxql::ParseQueryReach()
+/// guesses in that case, and its results are part of the log's meaning, so it cannot serve here.
 [[nodiscard]] std::optional<std::set<std::string>> FindSourceDatabases(std::string_view database,
                                                                        std::string_view statement);
 

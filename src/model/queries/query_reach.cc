@@ -9,29 +9,12 @@
 #include "model/lookups.h"
 
 namespace almanac::model {
-namespace {
-
-UnixNanos RoundTimeDown(UnixNanos time, std::int64_t step) {
-  const std::int64_t rest = time % step;
-  return ClampedSum(time, -(rest < 0 ? rest + step : rest));
-}
-
-}  // namespace
-
-UnixNanos QueryReach::FirstResultAfter(UnixNanos last_run) const {
-  const std::int64_t every = resample_every != 0 ? resample_every : interval;
-  const std::int64_t span = resample_for != 0 ? resample_for : std::max(interval, every);
-  if (is_shifted) return ClampedSum(last_run, -span);
-  // The result is the first interval that starts within `span` before the next run is due.
-  const UnixNanos due = ClampedSum(RoundTimeDown(last_run, every), every);
-  return RoundTimeDown(ClampedSum(due, interval - span - 1), interval);
-}
 
 std::vector<QueryReach> ReachesOfQueries(const PublicState& state) {
   std::vector<QueryReach> queries;
   state.databases.ForEach([&](const Database& database) {
     database.continuous_queries.ForEach([&](const ContinuousQuery& query) {
-      QueryReach reach = ParseQueryReach(database.name, query.query);
+      QueryReach reach = influxql::ParseQueryReach(database.name, query.query);
       if (reach.interval > 0) queries.push_back(std::move(reach));
     });
   });

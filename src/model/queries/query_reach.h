@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which points a continuous query reads: its *reach*.
+// Which shard groups the continuous queries read.
 //
 // Layer: model. Pure. Log entries of feature level 9 depend on these results, so a change of them
 // needs a new level.
@@ -11,44 +11,15 @@
 // first node therefore *rereads* 10:10 to 10:40.
 #pragma once
 
-#include <cstdint>
 #include <functional>
-#include <set>
-#include <string>
-#include <string_view>
-#include <utility>
 #include <vector>
 
+#include "influxql/reach.h"
 #include "model/cluster.h"
 
 namespace almanac::model {
 
-/// The durations are nanoseconds, and 0 if the statement lacks them.
-struct QueryReach {
-  /// Pairs of database and retention policy. An empty policy is the default one.
-  std::set<std::pair<std::string, std::string>> sources{};
-  std::pair<std::string, std::string> target{};  ///< As a source; empty without INTO.
-  std::int64_t interval = 0;  ///< Of GROUP BY time(). No node runs a query that has none.
-  std::int64_t resample_every = 0;
-  std::int64_t resample_for = 0;
-  /// How far before its own interval a result can read, as that of moving_average() does.
-  std::int64_t look_back = 0;
-  bool is_shifted = false;  ///< An offset or a time zone moves the bounds of the intervals.
-
-  /// The start of the oldest interval that a node computes, if its previous run was at `last_run`.
-  /// For a shifted query, the result can be too early. Needs an `interval`.
-  [[nodiscard]] UnixNanos FirstResultAfter(UnixNanos last_run) const;
-  /// Whether a node's first run since its start computes results. Otherwise it only notes the time.
-  [[nodiscard]] bool computes_at_first_run() const {
-    return resample_for > interval || (resample_every != 0 && resample_every != interval);
-  }
-};
-
-/// Reads a duration such as 90m or 1h30m. Returns 0 for any other text.
-[[nodiscard]] std::int64_t ParseQueryDuration(std::string_view text);
-
-/// Reads a CREATE CONTINUOUS QUERY statement of `database`. It accepts any text.
-[[nodiscard]] QueryReach ParseQueryReach(std::string_view database, std::string_view statement);
+using influxql::QueryReach;
 
 /// Parses all continuous queries, and omits those without an interval.
 [[nodiscard]] std::vector<QueryReach> ReachesOfQueries(const PublicState& state);

@@ -11,7 +11,7 @@ namespace {
 constexpr std::int64_t kReachMinute = 60'000'000'000;
 
 QueryReach ReachOf(const std::string& select, const std::string& resample = "") {
-  return ParseQueryReach(
+  return influxql::ParseQueryReach(
       "own", "CREATE CONTINUOUS QUERY \"from\" ON own " + resample + " BEGIN " + select + " END");
 }
 
@@ -54,7 +54,7 @@ TEST(QueryReach, AcceptsEveryPartOfAnExtremeStatement) {
       R"x(FROM "a\\"./\// GROUP BY time(99999999999w) '\)x";
   for (std::size_t begin = 0; begin < text.size(); ++begin) {
     for (std::size_t size = 0; begin + size <= text.size(); ++size) {
-      const QueryReach reach = ParseQueryReach("", text.substr(begin, size));
+      const QueryReach reach = influxql::ParseQueryReach("", text.substr(begin, size));
       ASSERT_GE(reach.look_back, 0);
       if (reach.interval == 0) continue;
       ASSERT_LE(reach.FirstResultAfter(kMinTime), reach.FirstResultAfter(kMaxTime));

@@ -49,7 +49,7 @@ TEST(AbsentSender, AFirstRunReadsAsFarBackAsTheLongestResample) {
   const auto oldest = [](std::initializer_list<const char*> clauses) {
     QuerierFacts facts;
     for (const std::string clause : clauses) {
-      facts.queries.push_back(model::ParseQueryReach(
+      facts.queries.push_back(influxql::ParseQueryReach(
           "db", clause + " BEGIN SELECT count(v) INTO n FROM m GROUP BY time(1m) END"));
     }
     return -Duration(facts.OldestPointRead(std::nullopt, WallTime()).unix_nanos);

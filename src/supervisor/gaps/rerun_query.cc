@@ -16,7 +16,7 @@ namespace almanac::supervisor::gaps {
 
 namespace {
 
-using Tokens = std::span<const model::ScannedToken>;
+using Tokens = std::span<const influxql::Token>;
 constexpr std::string_view kUnreadable = "its text is not in a form that the leader can read";
 /// The node's parser has no limit, but a stack has.
 constexpr std::size_t kConditionDepthMax = 100;
@@ -67,7 +67,7 @@ std::expected<std::string, std::string> WithoutTime(Tokens tokens, bool is_ored)
     const auto end = std::find_if(begin, tokens.end(), is_joint);
     const Tokens part(begin, end);
     if (part.empty()) return std::unexpected(std::string(kUnreadable));
-    const auto outside = std::ranges::count(part, depth, &model::ScannedToken::depth);
+    const auto outside = std::ranges::count(part, depth, &influxql::Token::depth);
     if (part.front().Is("(") && outside == 2) {
       const auto inner = WithoutTime(part.subspan(1, part.size() - 2), is_ored);
       if (!inner) return inner;
@@ -99,7 +99,7 @@ bool ReadSchedule(Tokens tokens, RerunQuery* query) {
     if (tokens[at].Is("time") && tokens[at + 3].Is(",")) {
       const bool is_negative = tokens[at + 4].Is("-");
       const std::string_view text = tokens[at + (is_negative ? 5 : 4)].text;
-      offset = model::ParseQueryDuration(text) * (is_negative ? -1 : 1);
+      offset = influxql::ParseQueryDuration(text) * (is_negative ? -1 : 1);
       if (offset == 0 && text != "0s") return false;
     }
     if (const std::string_view name = tokens[at + 2].text; tokens[at].Is("tz")) {
@@ -149,25 +149,25 @@ std::string RerunQuery::TimeCondition(Range window) {
 std::set<std::string> RerunQuery::Databases() const {
   std::set<std::string> databases;
   for (const auto* list : {&sources, &targets}) {
-    for (const model::QueryMeasurement& each : *list) databases.insert(each.database);
+    for (const influxql::Measurement& each : *list) databases.insert(each.database);
   }
   return databases;
 }
 
 RerunQuery ParseRerunQuery(const std::string& database, const std::string& name,
                            std::string_view text) {
-  const model::QueryReach reach = model::ParseQueryReach(database, text);
+  const model::QueryReach reach = influxql::ParseQueryReach(database, text);
   RerunQuery query{database, name, reach, Schedule(reach)};
-  const std::optional<model::ScannedQuery> scanned = model::ScanQuery(database, text);
-  if (!scanned || !scanned->target) {
+  const std::optional<influxql::Statement> scanned = influxql::ReadStoredQuery(database, text);
+  if (!scanned || scanned->targets.empty()) {
     for (const auto& [in, policy] : reach.sources) query.sources.push_back({in, policy, ""});
     query.refusal = kUnreadable;
     return query;
   }
   query.sources = scanned->sources;
-  query.targets = {*scanned->target};
-  if (scanned->target->name.empty()) {
-    query.targets.assign(query.sources.size(), *scanned->target);
+  query.targets = scanned->targets;
+  if (scanned->targets[0].name.empty()) {
+    query.targets.assign(query.sources.size(), scanned->targets[0]);
     for (std::size_t at = 0; at < query.sources.size(); ++at)
       query.targets[at].name = query.sources[at].name;
   }
@@ -179,7 +179,7 @@ QueryCatalog::QueryCatalog(const model::Cluster& cluster)
     : digest_(cluster.public_state().databases.digest()) {
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
     database.continuous_queries.ForEach([&](const model::ContinuousQuery& each) {
-      if (model::ParseQueryReach(database.name, each.query).interval <= 0) return;
+      if (influxql::ParseQueryReach(database.name, each.query).interval <= 0) return;
       queries_.push_back(ParseRerunQuery(database.name, each.name, each.query));
     });
   });
@@ -187,7 +187,7 @@ QueryCatalog::QueryCatalog(const model::Cluster& cluster)
                            [](const auto& it) { return std::tie(it.database, it.name); });
   for (std::size_t at = 0; at < queries_.size(); ++at) {
     for (auto* list : {&queries_[at].sources, &queries_[at].targets}) {
-      for (model::QueryMeasurement& each : *list) {
+      for (influxql::Measurement& each : *list) {
         const model::Database* database = model::FindDatabase(cluster, each.database);
         if (each.policy.empty() && database != nullptr)
           each.policy = database->default_retention_policy;

@@ -4,7 +4,8 @@
 // A continuous query in the form in which the leader runs it again.
 //
 // The text is a user's, and runs as an admin. So the statement is made only from a text that
-// model::ScanQuery() accepts, which is a single SELECT INTO, and only its time condition changes.
+// influxql::ReadStoredQuery() accepts, which is a single SELECT INTO, and only its time condition
+// changes.
 //
 // Layer: supervisor/gaps. Pure.
 #pragma once
@@ -17,9 +18,9 @@
 #include <tuple>
 #include <vector>
 
+#include "influxql/statements.h"
 #include "model/cluster.h"
 #include "model/queries/query_reach.h"
-#include "model/queries/query_tokens.h"
 #include "supervisor/gaps/schedule.h"
 
 namespace almanac::supervisor::gaps {
@@ -30,8 +31,8 @@ struct RerunQuery {
   model::QueryReach reach;
   Schedule schedule;
   /// Their policies are resolved. For a text that cannot be read, they are whole policies.
-  std::vector<model::QueryMeasurement> sources{};
-  std::vector<model::QueryMeasurement> targets{};
+  std::vector<influxql::Measurement> sources{};
+  std::vector<influxql::Measurement> targets{};
   std::string refusal{};  ///< Why it is never run again; empty if it can be.
   std::string head{};     ///< The statement before its time condition, and after it.
   std::string tail{};

@@ -156,7 +156,7 @@ model::NoteGaps ReviewResults(const ResultFacts& facts) {
       continue;
     }
     for (const RerunQuery& query : facts.queries.all()) {
-      const auto is_in = [&](const model::QueryMeasurement& it) {
+      const auto is_in = [&](const influxql::Measurement& it) {
         return it.database == gap.database;
       };
       if (!gap.database.empty() && std::ranges::none_of(query.sources, is_in) &&

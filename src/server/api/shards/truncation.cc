@@ -54,7 +54,7 @@ std::string DescribeRewritingQueries(const model::Cluster& cluster,
   std::vector<std::string> names;
   cluster.public_state().databases.ForEach([&](const model::Database& database) {
     database.continuous_queries.ForEach([&](const model::ContinuousQuery& query) {
-      const model::QueryReach reach = model::ParseQueryReach(database.name, query.query);
+      const model::QueryReach reach = influxql::ParseQueryReach(database.name, query.query);
       const auto& [name, policy] = reach.target;
       const model::Database* target = model::FindDatabase(cluster, name);
       if (target != nullptr && RewritesResults(reach) &&

@@ -1,19 +1,17 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
-//
-// Finds the reach of a continuous query in its text. A data node stores the statement in a normal
-// form, without comments, and with one unit in each duration.
-//
-// Layer: model.
+#include "influxql/reach.h"
+
 #include <algorithm>
 #include <array>
+#include <limits>
 #include <utility>
+#include <vector>
 
 #include "base/numbers.h"
 #include "base/text/ascii.h"
-#include "model/queries/query_reach.h"
 
-namespace almanac::model {
+namespace almanac::influxql {
 namespace {
 
 struct QueryToken {
@@ -65,7 +63,9 @@ std::vector<QueryToken> SplitQuery(std::string_view text) {
 
 std::int64_t ClampedMultiple(std::uint64_t count, std::int64_t duration) {
   std::int64_t product = 0;
-  return __builtin_mul_overflow(count, duration, &product) ? kMaxTime : product;
+  return __builtin_mul_overflow(count, duration, &product)
+             ? std::numeric_limits<std::int64_t>::max()
+             : product;
 }
 
 class ReachParser {
@@ -143,7 +143,21 @@ class ReachParser {
   QueryReach reach_;
 };
 
+std::int64_t RoundTimeDown(std::int64_t time, std::int64_t step) {
+  const std::int64_t rest = time % step;
+  return ClampedSum(time, -(rest < 0 ? rest + step : rest));
+}
+
 }  // namespace
+
+std::int64_t QueryReach::FirstResultAfter(std::int64_t last_run) const {
+  const std::int64_t every = resample_every != 0 ? resample_every : interval;
+  const std::int64_t span = resample_for != 0 ? resample_for : std::max(interval, every);
+  if (is_shifted) return ClampedSum(last_run, -span);
+  // The result is the first interval that starts within `span` before the next run is due.
+  const std::int64_t due = ClampedSum(RoundTimeDown(last_run, every), every);
+  return RoundTimeDown(ClampedSum(due, interval - span - 1), interval);
+}
 
 std::int64_t ParseQueryDuration(std::string_view text) {
   constexpr std::int64_t kOneSecond = 1'000'000'000;
@@ -174,4 +188,4 @@ QueryReach ParseQueryReach(std::string_view database, std::string_view statement
   return ReachParser(database, statement).Parse();
 }
 
-}  // namespace almanac::model
+}  // namespace almanac::influxql
