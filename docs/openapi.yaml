@@ -805,6 +805,11 @@ paths:
                   guarded: {type: array, items: {type: string}, description: 'The databases in which a DELETE must fail, in hexadecimal.'}
                   recorded-deletes: {type: integer, description: The last sequence of the header `Almanac-Deletes` that is committed.}
                   recorded-damage: {type: array, items: {type: integer}, description: The shards of the header `Almanac-Damaged-Writes` that are committed.}
+                  routes:
+                    type: object
+                    description: >-
+                      Only for a request with the header `Almanac-Routes`. It has only its `id` if that is the header's value. Otherwise it
+                      also lists the `nodes`, the `databases` with their owners and homes, and the `monitors`, who hold that permission.
                 additionalProperties: false
         "307": {$ref: "#/components/responses/ToLeader"}
         "400": {$ref: "#/components/responses/Error"}

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <memory>
+#include <utility>
 
 #include <boost/json.hpp>
 
@@ -32,6 +33,10 @@ Pong PongOf(const Clock& clock, const http::ClientResponse& response) {
     const std::string name =
         std::string(wire::kDiskHeaderPrefix) + std::string(wire::kNodeDirectories.at(at));
     pong.disks.at(at) = wire::ParseDiskHeader(response.headers.Get(name).value_or(""));
+  }
+  const auto port = ParseUnsigned(response.headers.Get(wire::kClientPortHeader).value_or(""));
+  if (port && *port <= std::to_underlying(wire::ClientPort::kGuarded)) {
+    pong.client_port = static_cast<wire::ClientPort>(*port);
   }
   return pong;
 }

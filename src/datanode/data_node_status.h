@@ -30,6 +30,7 @@ struct Pong {
   std::optional<std::uint64_t> gateway_start{};  ///< Set if the response came through a gateway.
   Duration clock_offset{};  ///< The node's clock minus the caller's, to a second; 0 if unknown.
   wire::NodeDisks disks{};  ///< Only a gateway reports them.
+  wire::ClientPort client_port = wire::ClientPort::kBare;
 };
 
 struct PingResult {

@@ -9,6 +9,8 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,6 +23,16 @@ namespace almanac::wire {
 /// A gateway adds this header to each HTTP response from its node's TCP port. The value is a number
 /// that changes when the node or the gateway restarts.
 inline constexpr std::string_view kGatewayHeader = "Almanac-Gateway";
+
+/// What stands between a node and its clients.
+enum class ClientPort : std::uint8_t {
+  kBare,
+  kServed,   ///< A gateway takes the clients, but some may still reach the node directly.
+  kGuarded,  ///< No client reaches the node without the gateway.
+};
+/// With kGatewayHeader, a gateway that takes clients adds this header. The value is the number of
+/// a ClientPort.
+inline constexpr std::string_view kClientPortHeader = "Almanac-Client-Port";
 
 /// With kGatewayHeader, a gateway adds one header for each directory that it has measured. The name
 /// is this prefix and one of kNodeDirectories.
@@ -75,6 +87,41 @@ struct DeleteGuard {
 /// A gateway adds this header to its requests for a verdict if its node keeps idle connections for
 /// too long; see server::NodeConfig::has_long_pool().
 inline constexpr std::string_view kLongPoolHeader = "Almanac-Long-Pool";
+
+/// A gateway adds this header to its requests for a verdict while its node refuses connections.
+inline constexpr std::string_view kNodeEndedHeader = "Almanac-Node-Ended";
+
+/// A gateway that takes clients adds this header to its requests for a verdict. The value is the id
+/// of the QueryRoutes that it has, or 0. The verdict then has the present id, and the routes
+/// if it is another one.
+inline constexpr std::string_view kRoutesHeader = "Almanac-Routes";
+
+struct RouteNode {
+  std::string tcp_address{};
+  std::string http_address{};  ///< Empty unless a gateway takes the node's clients.
+  bool is_running = false;     ///< It can answer queries, although it may be behind or leaving.
+  bool is_fit = false;         ///< It is fit for both clients and reads.
+
+  friend bool operator==(const RouteNode&, const RouteNode&) = default;
+};
+
+/// Each list has rising positions in QueryRoutes::nodes.
+struct DatabaseRoute {
+  std::vector<std::uint64_t> owners{};  ///< They own at least one shard.
+  std::vector<std::uint64_t> homes{};   ///< They own every shard, and are not behind.
+  std::vector<std::uint64_t> behind{};  ///< They have an unfit copy, and another owner a fit one.
+  bool is_unsettled = false;  ///< The leader has yet to learn which returned owner lacks points.
+
+  friend auto operator<=>(const DatabaseRoute&, const DatabaseRoute&) = default;
+};
+
+/// What the gateways need to know about the queries of clients. It is the same for all of them.
+struct QueryRoutes {
+  std::uint64_t id = 0;  ///< A hash of the other members; 0 if the leader sends no routes.
+  std::vector<RouteNode> nodes{};
+  std::map<std::string, DatabaseRoute, std::less<>> databases{};  ///< Those that have shards.
+  std::vector<std::string> monitors{};  ///< The users with the permission Monitor, without admins.
+};
 
 /// A new leader sends a request with this header to each node that has a gateway. The value is its
 /// HTTP address. The port has no authentication, so the gateway takes it only as a hint.

@@ -31,14 +31,29 @@ std::vector<std::string> AddressesWhere(const supervisor::CensusReport& census,
 void AddBareNodes(const ClusterFacts& facts, ClusterStatus* status) {
   const supervisor::CensusReport& census = *facts.health.census;
   const std::vector<std::string> bare = census.NodesWithoutGateway();
-  if (bare.empty()) return;
-  HealthReason reason{
-      .code = "no-gateways",
-      .text = "no gateway runs on " + NameGatewayNodes(bare) +
-              ", so after a failure, queries can silently lack points, and the leader may not fill "
-              "replicas or recompute results",
-      .advice = "add gateways, as in docs/gateway_setup.md"};
-  const std::set<std::string> split(census.shards->split.begin(), census.shards->split.end());
+  std::vector<std::string> open;
+  for (const supervisor::DataNodeReport& node : census.nodes) {
+    if (node.gateway_start && node.client_port != wire::ClientPort::kGuarded) {
+      open.push_back(node.node.tcp_address);
+    }
+  }
+  if (bare.empty() && open.empty()) return;
+  HealthReason reason{.code = "no-gateways", .text = "", .advice = ""};
+  std::set<std::string> split;
+  if (bare.empty()) {
+    reason.text = "clients can bypass the gateway of " + NameGatewayNodes(open) +
+                  ", so users can get more than they were granted, and queries can lack points";
+    reason.advice =
+        "upgrade each of those gateways, give it the client port, turn off its node's Unix socket, "
+        "and restart both, as in docs/gateway_setup.md";
+  } else {
+    reason.text =
+        "no gateway runs on " + NameGatewayNodes(bare) +
+        ", so after a failure, queries can silently lack points, and the leader may not "
+        "fill replicas or recompute results; users can also get more than they were granted";
+    reason.advice = "add gateways, as in docs/gateway_setup.md";
+    split.insert_range(census.shards->split);
+  }
   if (!split.empty()) {
     reason.text += "; even now, queries of the split " +
                    supervisor::placement::NameDatabases(split) + " can return nothing at random";
@@ -46,7 +61,9 @@ void AddBareNodes(const ClusterFacts& facts, ClusterStatus* status) {
   if (!supervisor::placement::StayingSplit(*census.cluster, split).empty()) {
     reason.advice += "; until then, keep each database together, as the note on split ones advises";
   } else if (facts.expects_gateways) {
-    reason.advice += "; or accept the risk with [shards] expect-gateways = false on the servers";
+    reason.advice +=
+        "; or accept the risk with [shards] expect-gateways = false on the servers, and "
+        "restart them one at a time";
   } else {
     return status->notes.push_back(std::move(reason));
   }

@@ -139,6 +139,11 @@ TEST_F(NodeReasonsTest, ABareNodeIsAWarningUnlessItIsAccepted) {
   EXPECT_EQ(CodesNow(), Codes());
   EXPECT_TRUE(is_noted());
   node_.gateway_start = 1;
+  for (const auto port : {wire::ClientPort::kBare, wire::ClientPort::kServed}) {
+    node_.client_port = port;
+    EXPECT_TRUE(is_noted());
+  }
+  node_.client_port = wire::ClientPort::kGuarded;
   EXPECT_FALSE(is_noted());
 }
 

@@ -85,6 +85,8 @@ struct NodeActivity {
   /// The queues that were opened with files, and may hold points although they are not `pending`:
   /// their first attempt is still due, or they are being delivered.
   std::set<std::pair<NodeId, ShardId>> untried{};
+  /// The pending queues that have stopped delivering to a running target, until they are empty.
+  std::set<std::pair<NodeId, ShardId>> stuck{};
 };
 
 }  // namespace almanac::supervisor

@@ -200,16 +200,16 @@ Certainty Census::AbsenceSince(const DataNodeReport& node) const {
   return presence.AbsenceSince(node.listing ? node.listing->asked_at : Instant::min());
 }
 
-void Census::NoteGatewayRequest(NodeId id, std::uint64_t start, bool has_long_pool,
-                                const std::vector<std::uint64_t>& damaged_writes) {
+void Census::NoteGatewayRequest(NodeId id, const GatewayReport& said) {
   const auto term = CurrentTerm();
   const std::lock_guard lock(mutex_);
   if (!contacts_.contains(id)) return;
-  contacts_[id]->tracker.NoteGatewayRequest(env_.clock.Now(), start);
+  contacts_[id]->tracker.NoteGatewayRequest(env_.clock.Now(), said.start, said.has_node_ended);
   if (!term) return;
   term->gateway_silent_since.erase(id);
-  term->has_long_pool[id] = has_long_pool;
-  for (const std::uint64_t shard : damaged_writes) contacts_[id]->damaged_writes.emplace(shard);
+  term->has_long_pool[id] = said.has_long_pool;
+  for (const std::uint64_t shard : said.damaged_writes)
+    contacts_[id]->damaged_writes.emplace(shard);
 }
 
 void Census::Meet(NodeId id) {
@@ -318,6 +318,7 @@ DataNodeReport Census::Describe(const model::Node& node, bool is_receiving, Term
   if (out.is_unresolved) out.problem = "DNS gives no answer for its name";
   out.incarnation = contact.tracker.link();
   out.gateway_start = contact.tracker.gateway_start();
+  out.client_port = contact.tracker.client_port().value_or(wire::ClientPort::kBare);
   if (term != nullptr && out.gateway_start && out.state != DataNodeState::kDown) {
     const Instant since = term->gateway_silent_since.try_emplace(node.id, now).first->second;
     out.is_gateway_silent = now - since >= kGatewaySilenceMax;

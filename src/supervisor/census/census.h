@@ -81,6 +81,14 @@ struct CensusEnvironment {
   Inference* inference = nullptr;
 };
 
+/// What a gateway says of its node in a request for a verdict.
+struct GatewayReport {
+  std::uint64_t start = 0;                      ///< See wire::kGatewayHeader.
+  bool has_node_ended = false;                  ///< See wire::kNodeEndedHeader.
+  bool has_long_pool = false;                   ///< See wire::kLongPoolHeader.
+  std::vector<std::uint64_t> damaged_writes{};  ///< See wire::kDamagedWritesHeader.
+};
+
 /// Thread-safe. Any user can register any address, so background rounds contact only nodes that
 /// an operator has added, or that have responded or announced themselves, even with a refused
 /// token. A call that outlasts its round counts in a later one, and no node gets a second call of
@@ -106,8 +114,7 @@ class Census {
   /// Whether a data node has shown itself at the node's address. Any user can register any address.
   [[nodiscard]] bool IsKnown(const model::Node& node) const;
   /// After a power cut, a gateway can report a new start before any connection has broken.
-  void NoteGatewayRequest(NodeId id, std::uint64_t start, bool has_long_pool = false,
-                          const std::vector<std::uint64_t>& damaged_writes = {});
+  void NoteGatewayRequest(NodeId id, const GatewayReport& said);
   /// Links to a node that an operator has added, and checks it, without a wait for its first
   /// announcement. Blocks for less than a second.
   void Meet(NodeId id);

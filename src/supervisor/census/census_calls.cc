@@ -183,7 +183,8 @@ void Census::List(Contact& contact, std::shared_ptr<ShardListing> listing,
 
 void Census::NoteRefusal(Contact& contact, Instant time) {
   std::unique_lock lock(mutex_);
-  // The port also refuses if only the node's gateway has ended. No gateway serves the HTTP port.
+  // A port also refuses if only the gateway that serves it has ended.
+  if (contact.tracker.client_port() != wire::ClientPort::kBare) return;
   if (contact.tracker.gateway_start()) {
     lock.unlock();
     const model::Node& node = contact.node;

@@ -154,6 +154,7 @@ struct DataNodeReport {
   wire::NodeDisks disks{};  ///< From its gateway's response to the last ping.
   /// On the leader: the shards for which its gateway has withheld a write since the last report.
   std::set<ShardId> damaged_writes{};
+  wire::ClientPort client_port = wire::ClientPort::kBare;  ///< As of its last response to a ping.
 
   /// Whether the last attempt to list its shards has succeeded, and no later one is overdue.
   [[nodiscard]] bool is_listed() const {

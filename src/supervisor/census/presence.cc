@@ -40,7 +40,12 @@ void PresenceTracker::NoteLink(datanode::Incarnation present) {
     presence_.has_left = is_link_closed_ = true;
 }
 
-void PresenceTracker::NoteGatewayRequest(Instant now, std::uint64_t gateway_start) {
+void PresenceTracker::NoteGatewayRequest(Instant now, std::uint64_t gateway_start,
+                                         bool has_node_ended) {
+  // The node may have started while this request was under way. But the gateway has sent it after
+  // its previous one was answered.
+  const Instant previous = std::exchange(requested_at_, now);
+  if (has_node_ended && requested_start_ == gateway_start) NoteRefusal(previous);
   if (std::exchange(requested_start_, gateway_start) == gateway_start || !IsNewStart(gateway_start))
     return;
   new_start_at_ = now;
@@ -60,6 +65,7 @@ void PresenceTracker::NoteAnswer(Instant asked_at, Instant now, datanode::Incarn
   has_failed_ping_ = false;
   is_detached_ = pong.is_detached;
   gateway_start_ = pong.gateway_start;
+  client_port_ = pong.client_port;
   if (new_start_at_ <= asked_at || gateway_start_ == requested_start_) new_start_at_.reset();
   if (link != datanode::Incarnation() && link != link_) {
     (linked_at_ ? presence_.returned_at : linked_at_) = now;

@@ -16,10 +16,11 @@
 //   the *link*, an idle connection, closes  a suspected absence; a firewall can close it too
 //   the gateway names another start         a suspected absence; its own restart does that too
 //   the node knows its meta servers again   a return; it has rejected writes until then
-//   the node's ports refuse connections     that the process has ended
+//   the node itself refuses connections     that the process has ended
 //   the statistics show a new start time    a proved start
 //   the statistics' counters fall           new counters; leaving a cluster resets them too
 //
+// A stopped gateway also refuses connections, so only a running one can report its node's refusal.
 // If the statistics are off or hidden, a refusal also proves that the next process is a new one.
 //
 // Readiness and verdicts act on suspicion, because a false alarm costs a node its clients only for
@@ -85,6 +86,8 @@ class PresenceTracker {
   /// These two are from the last answer. The link is 0 if there has never been one.
   [[nodiscard]] datanode::Incarnation link() const { return link_; }
   [[nodiscard]] std::optional<std::uint64_t> gateway_start() const { return gateway_start_; }
+  /// From the last answer too; nothing before the first one.
+  [[nodiscard]] std::optional<wire::ClientPort> client_port() const { return client_port_; }
   /// Whether an answer with that start makes the link worthless although it looks open, because a
   /// host that loses its power closes no connection.
   [[nodiscard]] bool NeedsNewLink(std::optional<std::uint64_t> gateway_start) const;
@@ -99,7 +102,7 @@ class PresenceTracker {
   void NoteAnswer(Instant asked_at, Instant now, datanode::Incarnation link,
                   const datanode::Pong& pong);
   /// Notes the start that the node's gateway has named in a request of its own.
-  void NoteGatewayRequest(Instant now, std::uint64_t gateway_start);
+  void NoteGatewayRequest(Instant now, std::uint64_t gateway_start, bool has_node_ended = false);
   /// Also takes a failed reading. Returns whether the node's counters have begun anew.
   /// `recorded_start` is the start time that an earlier leader has seen, or 0. It proves a restart
   /// from before this server's own start.
@@ -123,7 +126,9 @@ class PresenceTracker {
   datanode::Incarnation link_;
   std::optional<Instant> linked_at_;  ///< Of the first link.
   std::optional<std::uint64_t> gateway_start_;
+  std::optional<wire::ClientPort> client_port_;
   std::optional<std::uint64_t> requested_start_;
+  Instant requested_at_{};
   /// When the gateway named a new start, unless a later ping has been answered.
   std::optional<Instant> new_start_at_;
   bool is_link_closed_ = false;

@@ -107,6 +107,16 @@ TEST_F(PresenceTest, ARefusalProvesARestartOnlyWithoutStatistics) {
   EXPECT_EQ(tracker_.presence().restarts, 1U);
 }
 
+TEST_F(PresenceTest, ARunningGatewayProvesTheEndOfItsNode) {
+  tracker_ = PresenceTracker(At(5), /*has_statistics=*/false);
+  Answer(10, 1);
+  tracker_.NoteGatewayRequest(At(20), 2, /*has_node_ended=*/true);
+  EXPECT_NE(Since(15).second, kProved) << "this request may have been under way for any time";
+  tracker_.NoteGatewayRequest(At(30), 2, /*has_node_ended=*/true);
+  EXPECT_EQ(Since(15).second, kProved);
+  EXPECT_NE(Since(25).second, kProved) << "the next process may have run by then";
+}
+
 TEST_F(PresenceTest, AGatewaysNewStartIsSuspicionUntilALaterPing) {
   Answer(10, 1);
   Show(11, 1);

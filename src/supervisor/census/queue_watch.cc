@@ -12,6 +12,8 @@ using datanode::kQueueFrameBytes;
 
 /// This allows two retries at a data node's default retry-max-interval.
 constexpr std::chrono::seconds kOverdueAfter{20};
+/// A queue that delivers nothing for this long is stuck. That is two readings of a suspect node.
+constexpr std::chrono::seconds kStuckAfter{8};
 /// With a data node's back-off, a queue that has failed this often is older than kOverdueAfter.
 constexpr std::uint64_t kFailuresOfAnOldQueue = 5;
 
@@ -48,11 +50,12 @@ bool QueueWatch::Queue::Update(const datanode::Deliveries& listed, bool is_lossy
                           (!delivered_at && listed.failed > 0);
   const bool is_drained = (listed.bytes_read > 0 && IsReadToItsEnd(listed)) ||
                           now - delivered_at.value_or(now) >= kNextAttemptWithin;
+  if (has_succeeded || !is_holding) motionless_since.reset();
   if (is_holding) {
     pending_since = pending_since.value_or(now);
   } else if (is_drained) {
     pending_since.reset();
-    is_stalled = false;
+    is_stalled = is_stuck = false;
   }
   return is_holding;
 }
@@ -94,7 +97,13 @@ void QueueWatch::Observe(const CensusReport& report, NodeActivity* activity,
     }
     if (!queue.pending_since) continue;
     activity->pending.insert(key);
-    if (target->state == DataNodeState::kDown) continue;
+    if (target->state == DataNodeState::kDown) {
+      queue.motionless_since.reset();
+      continue;
+    }
+    if (is_holding && !queue.motionless_since) queue.motionless_since = now;
+    queue.is_stuck = queue.is_stuck || now - queue.motionless_since.value_or(now) >= kStuckAfter;
+    if (queue.is_stuck) activity->stuck.insert(key);
     const Instant since =
         std::max(*queue.pending_since, target->presence.returned_at.value_or(Instant::min()));
     queue.is_stalled = queue.is_stalled || (is_holding && now - since >= kOverdueAfter);

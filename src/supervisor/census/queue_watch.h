@@ -25,8 +25,8 @@ using QueueKey = std::pair<NodeId, ShardId>;
 /// Tracks the handoff queues of one node. Thread-compatible.
 class QueueWatch {
  public:
-  /// Sets `pending`, `untried` and `stalled` from the activity's statistics. `lossy` are the queues
-  /// that have lost writes.
+  /// Sets `pending`, `untried`, `stalled` and `stuck` from the activity's statistics. `lossy` are
+  /// the queues that have lost writes.
   void Observe(const CensusReport& report, NodeActivity* activity,
                const std::set<std::pair<NodeId, ShardId>>& lossy = {});
   /// Call it when the node has restarted, which resets its counters but keeps its queues.
@@ -39,6 +39,9 @@ class QueueWatch {
     /// When a delivery was last seen to succeed. It is reset when only failures are seen.
     std::optional<Instant> delivered_at{};
     bool is_stalled = false;
+    /// The first reading in which it held points for a running target, with no delivery since.
+    std::optional<Instant> motionless_since{};
+    bool is_stuck = false;
     std::optional<Instant> first_seen{};  ///< In the present incarnation of the sender.
 
     /// Returns whether the queue certainly holds points.

@@ -118,7 +118,9 @@ Judge::Judge(const Evidence& evidence)
   for (const DataNodeReport& node : census().nodes) {
     nodes_.push_back(DeriveNodeConditions(node));
     // A node that is down or hung cannot be asked, so its last known handoff queues are used.
-    if (node.activity) queued_.insert(node.activity->pending.begin(), node.activity->pending.end());
+    if (!node.activity) continue;
+    queued_.insert_range(node.activity->pending);
+    stuck_.insert_range(node.activity->stuck);
   }
 }
 
@@ -364,6 +366,7 @@ void Judge::AddQueues(JudgedShard* judged) const {
       copy.conditions.Set(kBehind);
     }
     copy.conditions.Set(kQueued, queued_.contains({copy.id(), judged->id}));
+    copy.is_stuck = stuck_.contains({copy.id(), judged->id});
   }
 }
 

@@ -36,6 +36,7 @@ struct JudgedCopy {
   const DataNodeReport* node = nullptr;
   Conditions conditions{};  ///< Includes those of the node.
   bool is_damaged = false;  ///< It lacks points through a lasting fault of its own.
+  bool is_stuck = false;    ///< Handoff for it has stopped; see NodeActivity::stuck.
 
   [[nodiscard]] NodeId id() const { return node->node.id; }
   [[nodiscard]] const std::string& address() const { return node->node.tcp_address; }
@@ -124,6 +125,7 @@ class Judge {
   const Evidence evidence_;
   std::vector<Conditions> nodes_;  ///< In the census's order; OfNode() adds the rest.
   std::set<std::pair<NodeId, ShardId>> queued_;
+  std::set<std::pair<NodeId, ShardId>> stuck_;
   std::set<std::string> claims_;
   std::set<std::pair<ShardId, NodeId>> filling_;
   // Computing these requires a pass over the tasks of all jobs, so they are computed on first

@@ -3,6 +3,7 @@
 #include "supervisor/gateways/read_verdicts.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/digest.h"
 #include "model/jobs/shard_jobs.h"
@@ -18,6 +19,97 @@ void AddCovered(ShardId shard, bool is_behind, bool is_changing, ReadVerdict* ve
   if (is_changing) verdict->changing.push_back(shard);
   const std::uint64_t flags = (is_behind ? 1U : 0U) + (is_changing ? 2U : 0U);
   verdict->id += DigestBuilder().Add(shard.value()).Add(flags).Finish().value;
+}
+
+/// The owners of a shard whose copies may be read.
+struct Readable {
+  std::vector<NodeId> owners{};
+  bool is_last_resort = false;  ///< No owner is known to have all points.
+};
+
+Readable FindReadable(const fitness::Judge& judge, const fitness::JudgedShard& shard,
+                      const ReadFacts& facts, const std::map<NodeId, ReadVerdict>& previous) {
+  using enum fitness::Condition;
+  // If a refusal moved from one owner to the other, a query could meet both, and would fail.
+  const auto was_served = [&](NodeId node) {
+    const auto found = previous.find(node);
+    return found != previous.end() && !std::ranges::binary_search(found->second.behind, shard.id);
+  };
+  // The next best owners are unchecked, or wait only for the handoff of other shards. After them
+  // come the owners that lack points only if a silent sender holds any.
+  enum Rank : std::uint8_t { kFit, kNextBest, kOwedBySilentSenders };
+  Readable readable;
+  for (const Rank rank : {kFit, kNextBest, kOwedBySilentSenders}) {
+    bool is_any_owed_nothing = false;
+    for (const fitness::JudgedCopy& copy : shard.copies) {
+      fitness::Conditions conditions = copy.conditions;
+      if (rank > kFit || was_served(copy.id())) conditions.Set(kCatchingUp, false);
+      if (rank == kOwedBySilentSenders && judge.IsOwedOnlyBySilentSenders(copy.id(), shard)) {
+        conditions.Set(kBehind, false);
+      }
+      if (!IsFit(conditions, fitness::Purpose::kRead) || facts.restarted.contains(copy.id()) ||
+          (rank == kFit && facts.unchecked.contains(copy.id()))) {
+        continue;
+      }
+      readable.owners.push_back(copy.id());
+      is_any_owed_nothing = is_any_owed_nothing || !conditions.Has(kQueued);
+    }
+    if (is_any_owed_nothing) {
+      std::erase_if(readable.owners, [&](NodeId id) { return shard.Find(id)->is_stuck; });
+    }
+    if (!readable.owners.empty()) break;
+    readable.is_last_resort = true;
+  }
+  return readable;
+}
+
+void AddToVerdicts(const fitness::JudgedShard& shard, const std::vector<NodeId>& readable,
+                   const ReadFacts& facts, std::map<NodeId, ReadVerdict>* verdicts) {
+  const auto leavers = facts.leaving.find(shard.id);
+  for (const fitness::JudgedCopy& copy : shard.copies) {
+    const bool is_fit = std::ranges::contains(readable, copy.id());
+    if (readable.size() <= (is_fit ? 1U : 0U)) continue;
+    const bool is_changing =
+        leavers != facts.leaving.end() && std::ranges::all_of(readable, [&](NodeId other) {
+          return other == copy.id() || leavers->second.contains(other);
+        });
+    AddCovered(shard.id, !is_fit, is_changing, &(*verdicts)[copy.id()]);
+  }
+  const auto others = facts.unowned.find(shard.id);
+  if (others == facts.unowned.end() || readable.empty()) return;
+  for (const NodeId other : others->second) {
+    if (shard.Find(other) != nullptr) continue;
+    // A node asks for such a copy only if its metadata and this verdict differ in age.
+    AddCovered(shard.id, /*is_behind=*/true, /*is_changing=*/true, &(*verdicts)[other]);
+  }
+}
+
+void AddPosition(std::uint64_t position, std::vector<std::uint64_t>* sorted) {
+  const auto at = std::ranges::lower_bound(*sorted, position);
+  if (at == sorted->end() || *at != position) sorted->insert(at, position);
+}
+
+void AddToRoute(const CensusReport& census, const fitness::JudgedShard& shard,
+                const Readable& readable, const ReadFacts& facts, wire::DatabaseRoute* route) {
+  for (const fitness::JudgedCopy& copy : shard.copies) {
+    const auto position = static_cast<std::uint64_t>(copy.node - census.nodes.data());
+    AddPosition(position, &route->owners);
+    if (!readable.owners.empty() && !std::ranges::contains(readable.owners, copy.id())) {
+      AddPosition(position, &route->behind);
+    }
+    const bool is_unknown = facts.restarted.contains(copy.id()) ||
+                            facts.unchecked.contains(copy.id()) || copy.node->awaits_queues ||
+                            copy.conditions.Has(fitness::Condition::kStarting);
+    if (readable.is_last_resort && is_unknown && shard.copies.size() > 1 &&
+        !copy.conditions.Has(fitness::Condition::kDown)) {
+      route->is_unsettled = true;
+    }
+  }
+  std::erase_if(route->homes, [&](std::uint64_t position) {
+    const NodeId id = census.nodes[position].node.id;
+    return readable.owners.empty() ? shard.Find(id) == nullptr
+                                   : !std::ranges::contains(readable.owners, id);
+  });
 }
 
 }  // namespace
@@ -60,59 +152,25 @@ LeavingOwners FindLeavingOwners(const model::Cluster& cluster) {
   return found;
 }
 
-std::map<NodeId, ReadVerdict> JudgeReads(const fitness::Judge& judge,
-                                         const std::set<NodeId>& restarted,
-                                         const std::set<NodeId>& unchecked,
-                                         const UnownedCopies& unowned,
-                                         const std::map<NodeId, ReadVerdict>& previous) {
-  // If a refusal moved from one owner to the other, a query could meet both, and would fail.
-  const auto was_served = [&](NodeId node, ShardId shard) {
-    const auto found = previous.find(node);
-    return found != previous.end() && !std::ranges::binary_search(found->second.behind, shard);
-  };
-  std::map<NodeId, ReadVerdict> verdicts;
-  const LeavingOwners leaving = FindLeavingOwners(judge.cluster());
-  ForEachKeptShard(judge.cluster(), [&](const auto&, const auto&, const model::Shard& shard) {
-    const auto others = unowned.find(shard.id);
-    if (shard.owners.size() < 2 && others == unowned.end()) return;
-    const fitness::JudgedShard judged = judge.OfShard(shard);
-    bool accepts_next_best = false;
-    bool accepts_silent_senders = false;
-    const auto is_fit = [&](const fitness::JudgedCopy& copy) {
-      fitness::Conditions conditions = copy.conditions;
-      if (accepts_next_best || was_served(copy.id(), shard.id)) {
-        conditions.Set(fitness::Condition::kCatchingUp, false);
-      }
-      if (accepts_silent_senders && judge.IsOwedOnlyBySilentSenders(copy.id(), judged)) {
-        conditions.Set(fitness::Condition::kBehind, false);
-      }
-      return IsFit(conditions, fitness::Purpose::kRead) && !restarted.contains(copy.id()) &&
-             (accepts_next_best || !unchecked.contains(copy.id()));
-    };
-    // The next best owners are unchecked, or wait only for the handoff of other shards.
-    accepts_next_best = std::ranges::none_of(judged.copies, is_fit);
-    // After them come the owners that lack points only if a silent sender holds any.
-    accepts_silent_senders = accepts_next_best && std::ranges::none_of(judged.copies, is_fit);
-    const auto fit_count = std::ranges::count_if(judged.copies, is_fit);
-    const auto leavers = leaving.find(shard.id);
-    for (const fitness::JudgedCopy& copy : judged.copies) {
-      if (fit_count <= (is_fit(copy) ? 1 : 0)) continue;
-      const bool is_changing =
-          leavers != leaving.end() && std::ranges::none_of(judged.copies, [&](const auto& other) {
-            return &other != &copy && is_fit(other) && !leavers->second.contains(other.id());
-          });
-      AddCovered(shard.id, !is_fit(copy), is_changing, &verdicts[copy.id()]);
-    }
-    if (others == unowned.end() || fit_count == 0) return;
-    for (const NodeId other : others->second) {
-      if (judged.Find(other) != nullptr) continue;
-      // A node asks for such a copy only if its metadata and this verdict differ in age.
-      AddCovered(shard.id, /*is_behind=*/true, /*is_changing=*/true, &verdicts[other]);
-    }
+JudgedReads JudgeReads(const fitness::Judge& judge, const ReadFacts& facts,
+                       const std::map<NodeId, ReadVerdict>& previous) {
+  JudgedReads judged;
+  const wire::DatabaseRoute without_shards{
+      .homes = std::views::iota(std::uint64_t{0}, judge.census().nodes.size()) |
+               std::ranges::to<std::vector>()};
+  ForEachKeptShard(judge.cluster(), [&](const model::Database& database, const auto& /*policy*/,
+                                        const model::Shard& each) {
+    const fitness::JudgedShard shard = judge.OfShard(each);
+    const Readable readable = FindReadable(judge, shard, facts, previous);
+    AddToVerdicts(shard, readable.owners, facts, &judged.verdicts);
+    // A shard without an owner has no points that any route could find.
+    if (shard.copies.empty()) return;
+    AddToRoute(judge.census(), shard, readable, facts,
+               &judged.databases.try_emplace(database.name, without_shards).first->second);
   });
-  std::erase_if(verdicts, [](const auto& each) { return each.second.behind.empty(); });
-  for (auto& [node, verdict] : verdicts) std::ranges::sort(verdict.behind);
-  return verdicts;
+  std::erase_if(judged.verdicts, [](const auto& each) { return each.second.behind.empty(); });
+  for (auto& [node, verdict] : judged.verdicts) std::ranges::sort(verdict.behind);
+  return judged;
 }
 
 }  // namespace almanac::supervisor

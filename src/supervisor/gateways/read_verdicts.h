@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which reads the gateway of a data node should refuse, so that another owner answers them.
+// Which copies should not be read, so that the gateways let another owner answer.
 //
 // Layer: supervisor/gateways. Pure.
 #pragma once
@@ -9,7 +9,9 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -29,6 +31,7 @@ struct ReadVerdict {
   wire::DeleteGuard guard{};
   std::uint64_t recorded_deletes = 0;  ///< These two are receipts for the request's reports.
   std::vector<ShardId> recorded_damage{};
+  std::shared_ptr<const wire::QueryRoutes> routes{};  ///< Null unless the gateway takes clients.
 };
 
 /// Copies whose reads are refused although their nodes are no owners.
@@ -55,12 +58,25 @@ class UnownedWatch {
   std::map<std::pair<ShardId, NodeId>, Instant> disowned_at_;
 };
 
-/// Returns the verdicts of the nodes that are behind in a shard. The nodes in `restarted` count as
-/// starting. Those in `unchecked` may have missed writes, and are read only if no owner is fit.
-/// `previous` is the last result. Visits every shard group.
-[[nodiscard]] std::map<NodeId, ReadVerdict> JudgeReads(
-    const fitness::Judge& judge, const std::set<NodeId>& restarted,
-    const std::set<NodeId>& unchecked, const UnownedCopies& unowned,
-    const std::map<NodeId, ReadVerdict>& previous);
+/// What the leader knows beside the census.
+struct ReadFacts {
+  std::set<NodeId> restarted{};  ///< They count as starting.
+  std::set<NodeId>
+      unchecked{};  ///< They may have missed writes, and are read only as a last resort.
+  UnownedCopies unowned{};
+  LeavingOwners leaving{};
+
+  friend bool operator==(const ReadFacts&, const ReadFacts&) = default;
+};
+
+struct JudgedReads {
+  std::map<NodeId, ReadVerdict> verdicts{};  ///< Of the nodes that are behind in a shard.
+  /// The positions are those of the census's nodes.
+  std::map<std::string, wire::DatabaseRoute, std::less<>> databases{};
+};
+
+/// `previous` has the last verdicts. Visits every shard group.
+[[nodiscard]] JudgedReads JudgeReads(const fitness::Judge& judge, const ReadFacts& facts,
+                                     const std::map<NodeId, ReadVerdict>& previous);
 
 }  // namespace almanac::supervisor

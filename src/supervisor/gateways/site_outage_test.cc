@@ -22,7 +22,7 @@ class SiteOutage : public CatchingUp {
   std::string Answers() {
     if (leads_) report_.review = std::make_shared<const CopyReview>();
     const fitness::Judge judge({report_, *cluster_, report_.taken_at_wall});
-    const auto verdicts = JudgeReads(judge, {}, {}, {}, {});
+    const auto verdicts = JudgeReads(judge, {}, {}).verdicts;
     const auto answer = [&](NodeId id) {
       return std::string(Name(ReadinessOf(judge, id))) + (verdicts.contains(id) ? "!" : "");
     };

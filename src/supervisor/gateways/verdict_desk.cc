@@ -8,13 +8,13 @@
 #include "model/conditions/doubts.h"
 #include "model/lookups.h"
 #include "supervisor/gateways/down_members.h"
+#include "supervisor/gateways/query_routes.h"
 #include "wire/gateway_protocol.h"
 
 namespace almanac::supervisor {
 
 void VerdictDesk::Hold(VerdictRequest request) {
-  census_.NoteGatewayRequest(request.node, request.start, request.has_long_pool,
-                             request.damaged_writes);
+  census_.NoteGatewayRequest(request.node, request.report);
   if (const auto term = terms_.current(); term && request.deletes) {
     term->Keep<DeleteDesk>()->Note(request.node, *request.deletes, *store_.view()->cluster, clock_);
   }
@@ -55,33 +55,45 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report) {
   const auto cluster = store_.view()->cluster;
   const fitness::Judge judge(fitness::Evidence{report, *cluster, clock_.WallNow()});
   std::set<NodeId> unfit;
-  std::set<NodeId> restarted;
-  std::set<NodeId> unchecked;
+  ReadFacts facts{.unowned = unowned_.Update(*cluster, verdicts_, clock_.Now()),
+                  .leaving = FindLeavingOwners(*cluster)};
+  Queues stuck;
+  Queues pending;
   bool can_reuse = true;
   for (const DataNodeReport& node : report.nodes) {
     const NodeId id = node.node.id;
     const Certainty absence = census_.AbsenceSince(node);
     const fitness::Conditions conditions = judge.OfNode(id);
     if (!IsFit(conditions, fitness::Purpose::kRead)) unfit.insert(id);
+    if (node.activity) stuck.insert_range(node.activity->stuck);
     if (absence == Certainty::kRuledOut) continue;
     unfit.insert(id);
-    (absence == Certainty::kUnknown ? unchecked : restarted).insert(id);
+    (absence == Certainty::kUnknown ? facts.unchecked : facts.restarted).insert(id);
     // Such a restart changes the verdicts, but not their inputs before the next report.
     if (IsBarredOnlyBy(conditions, fitness::Purpose::kRead, fitness::Condition::kCatchingUp)) {
       can_reuse = false;
     }
   }
-  const UnownedCopies unowned = unowned_.Update(*cluster, verdicts_, clock_.Now());
-  Inputs inputs{report.shards,
-                cluster->index(),
-                cluster->private_state().observations,
-                unfit,
-                unchecked,
-                unowned,
-                FindLeavingOwners(*cluster)};
-  if (can_reuse && inputs == inputs_) return;
+  for (const DataNodeReport& node : report.nodes) {
+    if (node.activity && !stuck.empty()) pending.insert_range(node.activity->pending);
+  }
+  Inputs inputs{
+      report.shards, cluster->index(), cluster->private_state().observations, unfit, facts,
+      stuck,         pending};
+  wire::QueryRoutes routes{.nodes = JudgeRouteNodes(judge, facts),
+                           .monitors = FindMonitors(*cluster)};
+  if (can_reuse && inputs == inputs_ && routes.nodes == routes_->nodes &&
+      routes.monitors == routes_->monitors) {
+    return;
+  }
   inputs_ = can_reuse ? std::move(inputs) : Inputs();
-  verdicts_ = JudgeReads(judge, restarted, unchecked, unowned, verdicts_);
+  JudgedReads judged = JudgeReads(judge, facts, verdicts_);
+  verdicts_ = std::move(judged.verdicts);
+  routes.databases = std::move(judged.databases);
+  // Without the statistics, nothing would ever settle them.
+  for (auto& [name, route] : routes.databases) route.is_unsettled &= census_.watches_activity();
+  routes.id = HashOfRoutes(routes);
+  routes_ = std::make_shared<const wire::QueryRoutes>(std::move(routes));
 }
 
 bool VerdictDesk::CanJudge(const CensusReport& report, NodeId id) const {
@@ -96,7 +108,7 @@ void VerdictDesk::AddReceipts(const VerdictRequest& request, const DeleteDesk& d
     verdict->recorded_deletes = deletes.RecordedOf(request.node, request.deletes->process);
   }
   const auto cluster = store_.view()->cluster;
-  for (const std::uint64_t number : request.damaged_writes) {
+  for (const std::uint64_t number : request.report.damaged_writes) {
     const ShardId id(number);
     const model::ShardView shard = model::FindShard(*cluster, id);
     const model::CopyState state =
@@ -132,7 +144,9 @@ void VerdictDesk::Answer() {
     const auto behind = verdicts_.find(id);
     const bool can_judge = CanJudge(*report, id);
     const std::uint64_t present = common + (behind == verdicts_.end() ? 0 : behind->second.id);
-    const bool has_news = can_judge && found->second.request.known != present;
+    const bool needs_routes =
+        found->second.request.known_routes.value_or(routes_->id) != routes_->id;
+    const bool has_news = can_judge && (found->second.request.known != present || needs_routes);
     if (!has_news && clock_.Now() < found->second.until) continue;
     answers.emplace_back(
         [&, can_judge, behind, present, request = std::move(found->second.request)] {
@@ -142,6 +156,7 @@ void VerdictDesk::Answer() {
           verdict.id = present;
           verdict.down = down;
           verdict.guard = guard;
+          if (request.known_routes) verdict.routes = routes_;
           AddReceipts(request, *deletes, &verdict);
           done(verdict);
         });

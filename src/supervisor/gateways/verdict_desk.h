@@ -27,13 +27,12 @@ namespace almanac::supervisor {
 
 struct VerdictRequest {
   NodeId node{};
-  std::uint64_t start = 0;               ///< See wire::kGatewayHeader.
+  GatewayReport report{};
   std::optional<std::uint64_t> known{};  ///< The id of the gateway's present verdict.
   /// Runs once, on any thread. kUnavailable if this server cannot judge the node.
   std::function<void(const Result<ReadVerdict>&)> done = nullptr;
-  bool has_long_pool = false;                   ///< See wire::kLongPoolHeader.
-  std::vector<std::uint64_t> damaged_writes{};  ///< See wire::kDamagedWritesHeader.
   std::optional<wire::DeleteReport> deletes{};
+  std::optional<std::uint64_t> known_routes{};  ///< See wire::kRoutesHeader.
 };
 
 /// Thread-safe. Without requests, it does no work.
@@ -57,11 +56,12 @@ class VerdictDesk {
     Instant until;
     std::uint64_t number = 0;  ///< In the order of arrival.
   };
+  using Queues = std::set<std::pair<NodeId, ShardId>>;
   /// All that the verdicts depend on: the tally, the metadata, the nodes unfit for any read, the
-  /// unchecked nodes, the unowned copies, and the leaving owners.
+  /// leader's further facts, the stuck queues, and the pending ones if any is stuck.
   using Inputs = std::tuple<std::shared_ptr<const ShardTally>, MetaIndex,
-                            std::shared_ptr<const model::Observations>, std::set<NodeId>,
-                            std::set<NodeId>, UnownedCopies, LeavingOwners>;
+                            std::shared_ptr<const model::Observations>, std::set<NodeId>, ReadFacts,
+                            Queues, Queues>;
 
   void Answer();
   void UpdateVerdicts(const CensusReport& report);
@@ -75,9 +75,10 @@ class VerdictDesk {
   Census& census_;
   const Clock& clock_;
 
-  Inputs inputs_;  ///< These three are confined to the worker.
+  Inputs inputs_;  ///< These four are confined to the worker.
   UnownedWatch unowned_;
   std::map<NodeId, ReadVerdict> verdicts_;
+  std::shared_ptr<const wire::QueryRoutes> routes_ = std::make_shared<wire::QueryRoutes>();
 
   std::mutex mutex_;  ///< Guards the next three.
   std::map<NodeId, Held> held_;

@@ -26,6 +26,7 @@ void Respond(http::Exchange& exchange, int status, const boost::json::object& bo
   response.status = status;
   response.headers.Set("Content-Type", "application/json");
   response.headers.Set("X-Influxdb-Build", "OSS");
+  response.headers.Set("X-Influxdb-Version", "fake");
   if (status != 204) response.body = http::Body(boost::json::serialize(body) + "\n");
   exchange.Respond(std::move(response));
 }
@@ -180,6 +181,10 @@ void AnswerQuery(DataNode& node, const model::User* user, const ExchangePtr& exc
   }
   if (statement == "SHOW DIAGNOSTICS FOR 'hh'") {
     return RespondResult(*exchange, QueuePositionsOf(node));
+  }
+  // A real node then runs none of the later statements.
+  if (statement.starts_with("SHOW TAG KEY CARDINALITY WHERE time")) {
+    return RespondResult(*exchange, Fail(ErrorCode::kInvalid, "time is not supported here"));
   }
   if (const auto series = AnswerListing(statement, node.view().state(), user)) {
     return RespondResult(*exchange, *series);

@@ -1,7 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /read-verdict: which reads a data node's gateway should refuse.
+// GET /read-verdict: which reads a data node's gateway should refuse, and where queries should go.
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,8 +19,37 @@
 namespace almanac::server::routes {
 namespace {
 
+/// Most databases share their route with many others. Names are hexadecimal, as they can be any
+/// bytes.
+boost::json::object RoutesJson(const wire::QueryRoutes& routes, std::uint64_t known) {
+  if (routes.id == known) return {{"id", std::to_string(routes.id)}};
+  boost::json::array nodes;
+  for (const wire::RouteNode& node : routes.nodes) {
+    nodes.push_back({{"tcp", node.tcp_address},
+                     {"http", node.http_address},
+                     {"running", node.is_running},
+                     {"fit", node.is_fit}});
+  }
+  std::map<wire::DatabaseRoute, boost::json::array> names;
+  for (const auto& [name, route] : routes.databases) names[route].emplace_back(HexEncode(name));
+  boost::json::array databases;
+  for (auto& [route, its_names] : names) {
+    databases.push_back({{"names", std::move(its_names)},
+                         {"owners", boost::json::value_from(route.owners)},
+                         {"homes", boost::json::value_from(route.homes)},
+                         {"behind", boost::json::value_from(route.behind)},
+                         {"unsettled", route.is_unsettled}});
+  }
+  boost::json::array monitors;
+  for (const std::string& name : routes.monitors) monitors.emplace_back(HexEncode(name));
+  return {{"id", std::to_string(routes.id)},
+          {"nodes", std::move(nodes)},
+          {"databases", std::move(databases)},
+          {"monitors", std::move(monitors)}};
+}
+
 void ReplyWithReadVerdict(const CallPtr& call, const std::string& id,
-                          const supervisor::ReadVerdict& verdict) {
+                          const supervisor::ReadVerdict& verdict, std::uint64_t known_routes = 0) {
   const auto list = [](const std::vector<ShardId>& shards) {
     boost::json::array out;
     for (const ShardId shard : shards) out.emplace_back(shard.value());
@@ -28,17 +58,18 @@ void ReplyWithReadVerdict(const CallPtr& call, const std::string& id,
   boost::json::array guarded;
   for (const std::string& database : verdict.guard.databases)
     guarded.emplace_back(HexEncode(database));
-  call->Json(boost::json::serialize(
-      boost::json::object{{"id", id},
-                          {"behind", list(verdict.behind)},
-                          {"covered", list(verdict.covered)},
-                          {"changing", list(verdict.changing)},
-                          {"down-servers", boost::json::value_from(verdict.down.servers)},
-                          {"down-data-nodes", boost::json::value_from(verdict.down.data_nodes)},
-                          {"guard", std::to_string(verdict.guard.id)},
-                          {"guarded", std::move(guarded)},
-                          {"recorded-deletes", verdict.recorded_deletes},
-                          {"recorded-damage", list(verdict.recorded_damage)}}));
+  boost::json::object body{{"id", id},
+                           {"behind", list(verdict.behind)},
+                           {"covered", list(verdict.covered)},
+                           {"changing", list(verdict.changing)},
+                           {"down-servers", boost::json::value_from(verdict.down.servers)},
+                           {"down-data-nodes", boost::json::value_from(verdict.down.data_nodes)},
+                           {"guard", std::to_string(verdict.guard.id)},
+                           {"guarded", std::move(guarded)},
+                           {"recorded-deletes", verdict.recorded_deletes},
+                           {"recorded-damage", list(verdict.recorded_damage)}};
+  if (verdict.routes) body["routes"] = RoutesJson(*verdict.routes, known_routes);
+  call->Json(boost::json::serialize(body));
 }
 
 }  // namespace
@@ -55,17 +86,21 @@ void AwaitReadVerdict(const CallPtr& call) {
     }
     return ReplyWithReadVerdict(call, "", none);
   }
-  supervisor::VerdictRequest request{parameters.Node("node"), parameters.Number("start"),
+  supervisor::VerdictRequest request{parameters.Node("node"),
+                                     {parameters.Number("start")},
                                      ParseUnsigned(call->Parameter("known"))};
   if (!parameters.Accept()) return;
-  request.has_long_pool = call->request().headers.Get(wire::kLongPoolHeader).has_value();
-  request.damaged_writes = wire::ParseHeaderNumbers(
-      call->request().headers.Get(wire::kDamagedWritesHeader).value_or(""));
-  request.deletes =
-      wire::ParseDeleteReport(call->request().headers.Get(wire::kDeletesHeader).value_or(""));
-  request.done = [call](const Result<supervisor::ReadVerdict>& verdict) {
+  const http::Headers& headers = call->request().headers;
+  request.report.has_node_ended = headers.Get(wire::kNodeEndedHeader).has_value();
+  request.report.has_long_pool = headers.Get(wire::kLongPoolHeader).has_value();
+  request.report.damaged_writes =
+      wire::ParseHeaderNumbers(headers.Get(wire::kDamagedWritesHeader).value_or(""));
+  request.deletes = wire::ParseDeleteReport(headers.Get(wire::kDeletesHeader).value_or(""));
+  request.known_routes = ParseUnsigned(headers.Get(wire::kRoutesHeader).value_or(""));
+  request.done = [call, known = request.known_routes.value_or(0)](
+                     const Result<supervisor::ReadVerdict>& verdict) {
     if (!verdict) return call->Fail(verdict.error());
-    ReplyWithReadVerdict(call, std::to_string(verdict->id), *verdict);
+    ReplyWithReadVerdict(call, std::to_string(verdict->id), *verdict, known);
   };
   call->context().data.verdicts.Hold(std::move(request));
 }

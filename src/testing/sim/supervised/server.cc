@@ -72,7 +72,7 @@ void SupervisingServer::Handle(const std::shared_ptr<http::Exchange>& exchange) 
   if (!replica.leadership().is_serving || id == NodeId()) {
     return respond(Fail(ErrorCode::kUnavailable, "cannot judge the node"));
   }
-  parts.verdicts().Hold({id, number("start").value_or(0), number("known"), respond});
+  parts.verdicts().Hold({id, {number("start").value_or(0)}, number("known"), respond});
 }
 
 void SupervisingServer::Stop() {
