@@ -32,12 +32,13 @@ namespace almanac {
 namespace {
 
 constexpr const char* kUsage =
-    R"(Stands in front of a data node's TCP port, so that other nodes read right
-answers from it.
+    R"(Stands in front of a data node's two ports, so that clients and other nodes get
+right answers from it, and users only what they were granted.
 
 Usage: influxd-gateway run [flags]
        influxd-gateway bind-address [flags]   prints the node's bind address
-       influxd-gateway rebind PORT=OTHER PROGRAM [ARGUMENT...]
+       influxd-gateway http-address [flags]   prints that of its HTTP port
+       influxd-gateway rebind PORT=OTHER[,PORT=OTHER] PROGRAM [ARGUMENT...]
                     runs a data node, which binds OTHER in place of PORT, so
                     that a gateway can listen on PORT without a redirect
        influxd-gateway version
@@ -45,10 +46,18 @@ Usage: influxd-gateway run [flags]
   -config PATH      the data node's configuration file; its INFLUXDB_* variables
                     apply too (default: the file that influxd would read)
   -hostname NAME    only if influxd is started with this flag
-  -listen ADDRESS   where the gateway takes the node's callers; separate several
-                    with commas (default 127.0.0.1:8087,[::1]:8087)
-  -node ADDRESS     where the gateway reaches the node (default: the node's
+  -listen LIST      where the gateway takes the callers of the TCP port; separate
+                    addresses with commas; a bare port means 127.0.0.1 and [::1]
+                    (default 8087)
+  -node ADDRESS     where the gateway reaches that port (default: the node's
                     bind-address)
+  -http-listen LIST where the gateway takes the node's clients (default: it
+                    takes none)
+  -http-node ADDRESS
+                    where it reaches the node's HTTP port (default: the node's
+                    [http] bind-address)
+  -guard-file PATH  the HTTP port counts as guarded only while this file exists
+                    (default: $INFLUXD_GATEWAY_GUARD_FILE, set by the systemd unit)
   -metrics ADDRESS  also serve /metrics here, without TLS and without access to
                     the node
   -meta-servers LIST
@@ -66,8 +75,7 @@ The gateway listens only while the node does. See docs/gateway.md.
 struct Flags {
   std::string config;
   std::string hostname;
-  std::string listen;
-  std::string node;
+  gateway::AddressFlags addresses;
   std::string metrics;
   std::string meta_servers;
   std::string refusal_socket;
@@ -120,11 +128,11 @@ Result<std::unique_ptr<http::Server>> ServeMetrics(const std::string& address, E
   });
 }
 
-/// Returns after SIGINT or SIGTERM. SIGHUP reloads the certificate.
-void AwaitStop(const sigset_t& signals, tls::ServerContext* certificate) {
+/// Returns after SIGINT or SIGTERM. SIGHUP reloads the certificates.
+void AwaitStop(const sigset_t& signals, const gateway::GatewayOptions& options) {
   for (int signal = 0; ::sigwait(&signals, &signal) == 0 && signal == SIGHUP;) {
-    const Status loaded = certificate == nullptr ? Status() : certificate->Reload();
-    if (!loaded) log::Warn("Keeping the previous certificate", {{"error", loaded.error().message}});
+    gateway::ReloadCertificate(options.tls.get());
+    gateway::ReloadCertificate(options.clients.tls.get());
   }
 }
 
@@ -132,7 +140,7 @@ Status Serve(const Flags& flags, const sigset_t& signals) {
   const SystemClock clock;
   PosixFileSystem files;
   auto options = LoadNodeConfig(flags, files).and_then([&](server::NodeConfig config) {
-    return gateway::PrepareGateway(std::move(config), flags.listen, flags.node, clock);
+    return gateway::PrepareGateway(std::move(config), flags.addresses, clock);
   });
   if (!options) return std::unexpected(options.error());
   const auto servers = gateway::ParseServerList(flags.meta_servers);
@@ -164,13 +172,15 @@ Status Serve(const Flags& flags, const sigset_t& signals) {
     log::Warn("After the restart of another gateway, queries through this node can return nothing",
               {{"advice", "set [coordinator] pool-max-idle-time = \"2s\" on the data node"}});
   }
+  if (const Status started = gateway.clients().Start(); !started) return started;
   (*loop)->Post([&] { gateway.Start(); });
   // By then the gateway listens if the node does, so the service manager may send callers to it.
   (*loop)->RunAt(clock.Now() + std::chrono::milliseconds(200),
                  [] { ServiceManager(Variable("NOTIFY_SOCKET")).Tell("READY=1"); });
   Thread thread("gateway", [&] { (*loop)->Run(); });
-  AwaitStop(signals, options->tls.get());
+  AwaitStop(signals, *options);
   log::Info("Gateway stopping");
+  gateway.clients().Stop();
   (*loop)->Stop();
   thread.Join();
   (*client)->Stop();
@@ -196,9 +206,12 @@ int Run(const Flags& flags) {
   return served ? 0 : 1;
 }
 
-int PrintBindAddress(const Flags& flags) {
+int PrintBindAddress(const Flags& flags, bool is_http) {
   PosixFileSystem files;
-  const auto address = LoadNodeConfig(flags, files).and_then(gateway::ResolveBindAddress);
+  const auto address = LoadNodeConfig(flags, files).and_then([&](const server::NodeConfig& its) {
+    if (is_http && !its.http_enabled) return Result<std::string>();
+    return gateway::ResolveBindAddress(is_http ? its.http_bind_address : its.bind_address);
+  });
   if (!address) {
     log::Failure("Cannot find the node's address", {{"error", address.error().message}});
     return 1;
@@ -229,11 +242,15 @@ int Main(const std::vector<std::string>& arguments) {
   Flags flags;
   flags.meta_servers = Variable("INFLUXD_GATEWAY_META_SERVERS");
   flags.refusal_socket = Variable("INFLUXD_GATEWAY_REFUSAL_SOCKET");
+  flags.addresses.guard_file = Variable("INFLUXD_GATEWAY_GUARD_FILE");
   const Status parsed = GoFlags()
                             .String("config", &flags.config)
                             .String("hostname", &flags.hostname)
-                            .String("listen", &flags.listen)
-                            .String("node", &flags.node)
+                            .String("listen", &flags.addresses.listen)
+                            .String("node", &flags.addresses.node)
+                            .String("http-listen", &flags.addresses.http_listen)
+                            .String("http-node", &flags.addresses.http_node)
+                            .String("guard-file", &flags.addresses.guard_file)
                             .String("metrics", &flags.metrics)
                             .String("meta-servers", &flags.meta_servers)
                             .String("refusal-socket", &flags.refusal_socket)
@@ -242,16 +259,18 @@ int Main(const std::vector<std::string>& arguments) {
     std::fputs(kUsage, stdout);
     return 0;
   }
+  const bool prints_address = command == "bind-address" || command == "http-address";
   if (!parsed || at < arguments.size() ||
-      (command != "run" && command != "bind-address" && command != "version")) {
+      (command != "run" && !prints_address && command != "version")) {
     log::Failure(
         "Wrong usage; see influxd-gateway help",
-        {{"error", parsed ? "expected run, bind-address or version with only flags, or rebind"
-                          : parsed.error().message}});
+        {{"error",
+          parsed ? "expected run, bind-address, http-address or version with only flags, or rebind"
+                 : parsed.error().message}});
     return 2;
   }
   if (command == "run") return Run(flags);
-  if (command == "bind-address") return PrintBindAddress(flags);
+  if (prints_address) return PrintBindAddress(flags, command == "http-address");
   std::printf("influxd-gateway v%s (git: %s %s)\n", apps::kVersion, apps::kBranch, apps::kCommit);
   return 0;
 }

@@ -102,6 +102,16 @@ std::vector<std::string> NodeConfig::FindLeaks() const {
         "every user can read the passwords of subscriptions from _internal; set [monitor] "
         "store-enabled = false on the data node");
   }
+  if (http_auth && has_access_log) {
+    leaks.emplace_back(
+        "the node logs the passwords of CREATE USER and SET PASSWORD; set [http] log-enabled = "
+        "false on the data node");
+  }
+  if (http_auth && has_unix_socket) {
+    leaks.emplace_back(
+        "users of the Unix socket can list the tags of every database; set [http] "
+        "unix-socket-enabled = false on the data node");
+  }
   return leaks;
 }
 
@@ -128,6 +138,14 @@ Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
   reader.Read("coordinator", "https-certificate", &config.certificate);
   reader.Read("coordinator", "https-private-key", &config.private_key);
   reader.Read("coordinator", "pool-max-idle-time", &config.pool_idle_time);
+  reader.Read("http", "enabled", &config.http_enabled);
+  reader.Read("http", "bind-address", &config.http_bind_address);
+  reader.Read("http", "https-enabled", &config.http_tls);
+  reader.Read("http", "https-certificate", &config.http_certificate);
+  reader.Read("http", "https-private-key", &config.http_private_key);
+  reader.Read("http", "unix-socket-enabled", &config.has_unix_socket);
+  reader.Read("http", "log-enabled", &config.has_access_log);
+  reader.Read("http", "flux-enabled", &config.flux);
   reader.Read("http", "auth-enabled", &config.http_auth);
   reader.Read("http", "prom-read-auth-enabled", &config.prom_read_auth);
   reader.Read("http", "pprof-enabled", &config.pprof);

@@ -40,6 +40,14 @@ struct NodeConfig {
   std::string pool_idle_time = "1m";
 
   // Of the HTTP port.
+  bool http_enabled = true;
+  std::string http_bind_address = ":8086";
+  bool http_tls = false;
+  std::string http_certificate = "/etc/ssl/influxdb.pem";
+  std::string http_private_key{};
+  bool has_unix_socket = false;
+  bool has_access_log = true;
+  bool flux = false;
   bool http_auth = false;
   bool prom_read_auth = false;
   bool pprof = true;

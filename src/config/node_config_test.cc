@@ -32,14 +32,16 @@ TEST(NodeConfig, NamesEachSettingThatLeaksDespiteAuthentication) {
   EXPECT_TRUE(ReadNodeText("").value().FindLeaks().empty());
   const std::string text = "[http]\nauth-enabled = true\n";
   const std::vector<std::string> leaks = ReadNodeText(text).value().FindLeaks();
-  ASSERT_EQ(leaks.size(), 3U);
+  ASSERT_EQ(leaks.size(), 4U);
   EXPECT_NE(leaks[0].find("prom-read-auth-enabled"), std::string::npos);
   const std::string closed = text +
                              "prom-read-auth-enabled = true\npprof-auth-enabled = true\n"
-                             "[monitor]\nstore-enabled = false\n";
+                             "log-enabled = false\n[monitor]\nstore-enabled = false\n";
   EXPECT_TRUE(ReadNodeText(closed).value().FindLeaks().empty());
   EXPECT_EQ(ReadNodeText(closed, {{"INFLUXDB_HTTP_PPROF_ENABLED", "false"}}).value().FindLeaks(),
             std::vector{leaks[1]});
+  EXPECT_EQ(ReadNodeText(closed, {{"INFLUXDB_HTTP_UNIX_SOCKET_ENABLED", "1"}})->FindLeaks().size(),
+            1U);
 }
 
 TEST(NodeConfig, StringsHaveTheNodesValue) {

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <list>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -50,18 +51,24 @@ class ByteQueue {
   [[nodiscard]] std::string_view front() const {
     return std::string_view(pieces_.front()).substr(sent_);
   }
-  /// `count` is at most the size of front().
+  /// Fills `into` with the first pieces, and returns those.
+  [[nodiscard]] std::span<std::string_view> Gather(std::span<std::string_view> into) const {
+    std::size_t count = 0;
+    for (auto piece = pieces_.begin(); piece != pieces_.end() && count < into.size(); ++piece) {
+      into[count] = std::string_view(*piece).substr(count == 0 ? sent_ : 0);
+      ++count;
+    }
+    return into.first(count);
+  }
+  /// `count` is at most size().
   void Remove(std::size_t count) {
     size_ -= count;
-    sent_ += count;
-    if (sent_ < pieces_.front().size()) return;
-    budget_.used -= pieces_.front().capacity();
-    pieces_.pop_front();
-    sent_ = 0;
+    for (sent_ += count; !pieces_.empty() && sent_ >= pieces_.front().size(); pieces_.pop_front()) {
+      sent_ -= pieces_.front().size();
+      budget_.used -= pieces_.front().capacity();
+    }
   }
-  void Clear() {
-    while (!empty()) Remove(front().size());
-  }
+  void Clear() { Remove(size_); }
 
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] bool empty() const { return size_ == 0; }

@@ -3,6 +3,7 @@
 #include "gateway/channel.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include <netinet/in.h>
@@ -11,6 +12,8 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
+#include "base/log.h"
+
 namespace almanac::gateway {
 namespace {
 
@@ -18,6 +21,7 @@ namespace {
 constexpr int kKeepAliveSeconds = 15;
 constexpr int kKeepAliveCount = 9;
 constexpr int kBatchBytes = 32768;
+constexpr std::size_t kPiecesPerSend = 16;
 /// The node is on this host, so larger buffers gain nothing. The system would let them grow to many
 /// megabytes for each reader that has stalled. It reserves twice this size.
 constexpr int kNodeBufferBytes = 128 << 10;
@@ -52,7 +56,6 @@ Result<UniqueFd> ListenForAskers(const HostPort& address) {
 Channel::Channel(EventLoop& loop, UniqueFd socket, const tls::ServerContext* tls, Task on_ready)
     : loop_(loop), socket_(std::move(socket)), state_(State::kHandshaking) {
   if (tls != nullptr) tls_ = tls->Accept(socket_.get());
-  if (tls_) tls_->IssueNoTickets();  // Data nodes keep none.
   Watch(tls != nullptr, std::move(on_ready));
 }
 
@@ -63,8 +66,10 @@ Channel::Channel(EventLoop& loop, const NodeEndpoint& node, Task on_ready) : loo
     return;
   }
   socket_ = std::move(*socket);
-  SetSocketNumber(socket_.get(), SOL_SOCKET, SO_RCVBUF, kNodeBufferBytes);
-  SetSocketNumber(socket_.get(), SOL_SOCKET, SO_SNDBUF, kNodeBufferBytes);
+  if (!node.is_distant) {
+    SetSocketNumber(socket_.get(), SOL_SOCKET, SO_RCVBUF, kNodeBufferBytes);
+    SetSocketNumber(socket_.get(), SOL_SOCKET, SO_SNDBUF, kNodeBufferBytes);
+  }
   if (node.tls) tls_ = node.tls->Connect(socket_.get(), node.name);
   if (tls_) {
     ticket_ = node.ticket;
@@ -141,7 +146,8 @@ Channel::State Channel::Open(WorkerPool* workers) {
   if (state_ == State::kConnecting) {
     if (!IsWritableNow(socket_.get())) {
       Want(Readiness::kWritable);
-    } else if (const Status connected = ConnectOutcome(socket_.get()); !connected) {
+    } else if (const Status connected = ConnectOutcome(socket_.get(), &connect_error_);
+               !connected) {
       Abandon(connected.error().message);
     } else {
       state_ = State::kHandshaking;
@@ -183,8 +189,9 @@ IoOutcome Channel::Read(std::span<char> into) {
 bool Channel::Send(ByteQueue& queue) {
   const std::size_t before = queue.size();
   while (!queue.empty() && !is_broken()) {
-    const std::string_view piece = queue.front();
-    const IoOutcome put = tls_ ? tls_->Write({&piece, 1}) : WriteSome(socket_.get(), {&piece, 1});
+    std::array<std::string_view, kPiecesPerSend> room;
+    const std::span<std::string_view> pieces = queue.Gather(room);
+    const IoOutcome put = tls_ ? tls_->Write(pieces) : WriteSome(socket_.get(), pieces);
     if (put.kind == IoOutcome::Kind::kWouldBlock) {
       Want(Readiness::kWritable);
       return queue.size() < before;
@@ -224,6 +231,27 @@ bool Channel::HasDelivered() const {
 
 void Channel::Wait() {
   if (is_watched_) loop_.SetInterest(socket_.get(), std::exchange(wanted_, Readiness::kNone));
+}
+
+void Channel::WaitForBytes() {
+  Want(Readiness::kReadable);
+  Wait();
+}
+
+void Channel::IssueNoTickets() {
+  if (tls_) tls_->IssueNoTickets();
+}
+
+bool Channel::LeaveTlsForPlainHttp() {
+  if (!tls_ || !tls_->was_plain_http()) return false;
+  tls_.reset();
+  return true;
+}
+
+void ReloadCertificate(tls::ServerContext* context) {
+  if (const Status loaded = context == nullptr ? Status() : context->Reload(); !loaded) {
+    log::Warn("Keeping the previous certificate", {{"error", loaded.error().message}});
+  }
 }
 
 }  // namespace almanac::gateway

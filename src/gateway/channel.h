@@ -7,6 +7,7 @@
 // Layer: gateway.
 #pragma once
 
+#include <cerrno>
 #include <memory>
 #include <optional>
 #include <span>
@@ -20,13 +21,14 @@
 
 namespace almanac::gateway {
 
-/// How the gateway reaches its node.
+/// How the gateway reaches a node.
 struct NodeEndpoint {
-  SocketAddress address;
+  SocketAddress address{};
   std::shared_ptr<const tls::ClientContext> tls{};  ///< Null without TLS.
   std::string name{};                               ///< The host name in its certificate.
   /// Each iterator needs a connection, and TLS 1.2 resumes a session without any key exchange.
   bool prefers_tls_1_2 = false;
+  bool is_distant = false;  ///< It is on another host.
   std::shared_ptr<tls::Ticket> ticket = std::make_shared<tls::Ticket>();  ///< The newest one.
 };
 
@@ -60,11 +62,19 @@ class Channel {
   /// Makes the next reads return the bytes of an incomplete batch.
   void TakeBatch();
   void Wait();
+  /// As Wait() after a Read() that has found nothing.
+  void WaitForBytes();
+  /// For an accepted socket whose caller resumes no TLS session. Call it before Open().
+  void IssueNoTickets();
+  /// After kFailed: if the caller has sent plain HTTP, this ends TLS, so that it can be told.
+  [[nodiscard]] bool LeaveTlsForPlainHttp();
 
   /// Whether the peer has acknowledged all bytes. A reset discards the others.
   [[nodiscard]] bool HasDelivered() const;
   /// The peer has reset the connection, or both sides have closed it.
   [[nodiscard]] bool is_broken() const { return !is_watched_ || has_send_failed_; }
+  /// The host has said that nothing listens there.
+  [[nodiscard]] bool is_refused() const { return connect_error_ == ECONNREFUSED; }
   /// Why the state is kFailed.
   [[nodiscard]] const std::string& failure() const { return failure_; }
 
@@ -96,6 +106,7 @@ class Channel {
   Readiness wanted_ = Readiness::kNone;
   std::size_t batch_left_ = 0;  ///< How much may be read without a report of the loop.
   bool is_watched_ = false;
+  int connect_error_ = 0;
   bool is_step_waiting_for_bytes_ = false;
   bool may_have_bytes_ = true;
   bool awaits_batches_ = false;
@@ -106,5 +117,8 @@ class Channel {
 /// Listens for callers. With the right to do so, the socket also takes the connections that a
 /// `tproxy` rule steers to it. `address` has no host name.
 [[nodiscard]] Result<UniqueFd> ListenForAskers(const HostPort& address);
+
+/// Keeps the previous one if the files are unusable. `context` may be null.
+void ReloadCertificate(tls::ServerContext* context);
 
 }  // namespace almanac::gateway

@@ -5,8 +5,12 @@
 #include <chrono>
 #include <utility>
 
+#include "gateway/upload_watch.h"
+
 namespace almanac::gateway {
 namespace {
+
+using Awaits = Exchange::Awaits;
 
 /// A data node allows the same time for a connection's first byte, and sets no limit afterwards.
 constexpr std::chrono::seconds kFirstByteTimeout{30};
@@ -25,7 +29,9 @@ Connection::Connection(const ConnectionEnvironment& env, UniqueFd socket, const 
         if (conversation_.has_begun()) return;
         has_failed_ = true;
         on_ready();
-      })) {}
+      })) {
+  asker_.IssueNoTickets();  // Data nodes keep none.
+}
 
 Connection::~Connection() {
   if (!is_open_) --env_.shared.opening;
@@ -61,16 +67,16 @@ bool Connection::Advance() {
   conversation_.Resume();
   MoveBytes();
   if (std::exchange(has_ticked_, false)) {
-    conversation_.ReleaseSlowStream();
-    conversation_.TickUpload();
+    conversation_.Tick();
     MoveBytes();
   }
   if (has_failed_ || asker_.is_broken() || Finish()) return false;
   asker_.Wait();
   if (node_) node_->Wait();
-  if (conversation_.awaits_points() && !conversation_.has_bytes_for_asker()) AwaitTick(kStreamTick);
-  if (conversation_.awaits_repair()) AwaitTick(kStreamTick);
-  if (conversation_.awaits_upload()) AwaitTick(kUploadTick);
+  const Awaits awaits = conversation_.awaits();
+  if (awaits == Awaits::kPoints && !conversation_.has_bytes_for_asker()) AwaitTick(kStreamTick);
+  if (awaits == Awaits::kRepair) AwaitTick(kStreamTick);
+  if (awaits == Awaits::kUpload) AwaitTick(kUploadTick);
   return true;
 }
 
@@ -100,8 +106,9 @@ bool Connection::ServeAsker() {
       conversation_.has_bytes_for_asker() && asker_.Send(conversation_.to_asker());
   if (!conversation_.wants_asker()) return has_sent;
   // What follows a request is kept outside the budget, so only a relay reads much at once.
-  const std::span<char> buffer =
-      conversation_.is_relay() ? ReadBuffer() : env_.buffer.first(ByteQueue::kPieceBytes);
+  const std::span<char> buffer = conversation_.awaits() != Awaits::kRequest
+                                     ? ReadBuffer()
+                                     : env_.buffer.first(ByteQueue::kPieceBytes);
   const IoOutcome got = asker_.Read(buffer);
   if (got.kind == IoOutcome::Kind::kMoved) conversation_.FromAsker({buffer.data(), got.bytes});
   if (got.kind == IoOutcome::Kind::kEnded) conversation_.AskerEnded();
@@ -115,12 +122,12 @@ bool Connection::ServeNode() {
   if (!node_) node_ = std::make_unique<Channel>(env_.loop, env_.node, on_ready_);
   const Channel::State state = OpenNode();
   if (state == Channel::State::kFailed) {
-    if (conversation_.awaits_proof()) conversation_.NodeEnded(Ending::kReset);
+    if (conversation_.awaits() == Awaits::kProof) conversation_.NodeEnded(Ending::kReset);
     has_failed_ = true;
   }
   if (state != Channel::State::kOpen) return false;
   // The node makes two writes for each point, and a wake-up for each would slow it down.
-  if (conversation_.awaits_points()) node_->AwaitBatches();
+  if (conversation_.awaits() == Awaits::kPoints) node_->AwaitBatches();
   const std::span<char> buffer = ReadBuffer();
   const IoOutcome got = conversation_.wants_node() ? node_->Read(buffer) : IoOutcome();
   if (got.kind == IoOutcome::Kind::kMoved) {

@@ -62,6 +62,9 @@ class GatewayConversation : public ::testing::Test {
     shared_.gate.NoteVerdict(shared_.gate.start(), std::move(verdict), clock_.Now(), clock_.Now());
   }
   Conversation& last() { return all_.back(); }
+  std::optional<Refusal> Reason() {
+    return last().refusal().transform([](const RefusalReport& report) { return report.reason; });
+  }
   /// Opens a connection, and returns what the node gets of `request`.
   std::string Open(const std::string& request) {
     all_.emplace_back(shared_);
@@ -96,6 +99,17 @@ std::string WriteOf(const std::vector<std::string>& points) {
   std::string message = "\x08\xac\x02";
   for (const std::string& point : points) message += TextField(2, point);
   return RecordOf(1, message + TextField(3, "db"));
+}
+
+TEST_F(GatewayConversation, MetricsWaitForTheEndOfTheirRequest) {
+  all_.emplace_back(shared_);
+  EXPECT_EQ(Ask("GET /metrics HTTP/1.1\r\nHost: data1\r\n"), "");
+  EXPECT_EQ(last().ending(), Ending::kOpen);
+  EXPECT_EQ(Ask("\r\n"), "");
+  EXPECT_TRUE(Answer("").contains("\nalmanac_gateway_node_up 1\n"));
+  EXPECT_EQ(last().ending(), Ending::kClose);
+  all_.emplace_back(shared_);
+  EXPECT_EQ(Ask("GET /metricsx HTTP/1.1\r\n\r\n"), "GET /metricsx HTTP/1.1\r\n\r\n");
 }
 
 TEST_F(GatewayConversation, EveryWriteOfAHealthyNodePasses) {
@@ -136,7 +150,7 @@ TEST_F(GatewayConversation, ADamagedWriteIsWithheldAndAnsweredAfterTheEarlierOne
       const std::string replies = Answer(RecordOf(2, "ok"), Ending::kClose);
       EXPECT_TRUE(replies.starts_with(RecordOf(2, "ok") + '\2') &&
                   replies.contains("partial write"));
-      EXPECT_EQ(last().refusal(), Refusal::kDamagedWrite);
+      EXPECT_EQ(Reason(), Refusal::kDamagedWrite);
     }
   }
   EXPECT_EQ(shared_.damaged_shards, std::set{ShardId(300)});
@@ -187,7 +201,7 @@ TEST_F(GatewayConversation, AnErrorOfAStreamIsAReset) {
     Open(ReadOf(type, "v"));
     EXPECT_EQ(Answer(RecordOf(type + 1, TextField(1, "too many series")), Ending::kClose), "");
     EXPECT_EQ(last().ending(), Ending::kReset);
-    EXPECT_EQ(last().node_error(), "too many series");
+    EXPECT_EQ(last().refusal().value_or(RefusalReport()).node_error, "too many series");
   }
   EXPECT_NE(shared_.Metrics().find("refusals_total{reason=\"node-error\"} 3\n"), std::string::npos);
 }
@@ -198,7 +212,7 @@ TEST_F(GatewayConversation, ABadRequestNeverReachesTheNode) {
         {RecordOf(21, "\x1a\x05"), Refusal::kMalformed},
         {"\x1b" + BigEndianBytes(kInspectedBytesMax + 1, 8), Refusal::kTooLarge}}) {
     EXPECT_EQ(Open(request), "");
-    EXPECT_EQ(last().refusal(), refusal);
+    EXPECT_EQ(Reason(), refusal);
   }
 }
 
@@ -207,7 +221,7 @@ TEST_F(GatewayConversation, AStreamThatIsCutAnywhereReachesTheAskerAsAResetAlone
   for (std::size_t size = 0; size < whole.size(); ++size) {
     Open(ReadOf(21, "v::integer"));
     EXPECT_EQ(Answer(whole.substr(0, size), Ending::kClose), "");
-    EXPECT_EQ(last().refusal(), Refusal::kCut) << size;
+    EXPECT_EQ(Reason(), Refusal::kCut) << size;
   }
   Open(ReadOf(21, "v::integer"));
   EXPECT_EQ(Answer(whole), "");
@@ -224,12 +238,12 @@ TEST_F(GatewayConversation, ASlowStreamIsReleasedOnlyForACallThatHasPoints) {
                                                 {"\"f(v)\"", false}}) {
     Open(ReadOf(21, expression));
     Answer(head);
-    last().ReleaseSlowStream();
+    last().Tick();
     EXPECT_EQ(Answer(FrameOf("point")), "");
-    last().ReleaseSlowStream();
+    last().Tick();
     EXPECT_EQ(Answer(""), is_released ? head + FrameOf("point") : "") << expression;
     Answer("", Ending::kClose);
-    EXPECT_EQ(last().refusal(), Refusal::kCut);
+    EXPECT_EQ(Reason(), Refusal::kCut);
   }
 }
 
@@ -241,7 +255,7 @@ TEST_F(GatewayConversation, FluxRecordsWithoutATrailerAreCut) {
     for (std::size_t size = 1; size < records.size(); ++size) {
       Open(ReadOf(type, ""));
       EXPECT_EQ(Answer(head + records.substr(0, size), Ending::kClose), "");
-      EXPECT_EQ(last().refusal(), Refusal::kCut) << size;
+      EXPECT_EQ(Reason(), Refusal::kCut) << size;
     }
     for (const std::string& whole : {head + records, head + RecordOf(2, "{}")}) {
       Open(ReadOf(type, ""));
@@ -255,7 +269,7 @@ TEST_F(GatewayConversation, AFluxHeadIsHeldUntilItsFirstRecordIsComplete) {
   const std::string start = RecordOf(18, "") + RecordOf(1, std::string(kHeldBytesMax, 'p'));
   Open(ReadOf(17, ""));
   last().FromNode(start.substr(0, start.size() - 1));
-  last().ReleaseSlowStream();
+  last().Tick();
   EXPECT_FALSE(last().has_bytes_for_asker());
   EXPECT_TRUE(Answer("p") == start);
 }
@@ -271,11 +285,11 @@ TEST_F(GatewayConversation, AFluxHeadAloneIsEmptyOnlyIfTheSameNodeStillAnswers) 
   EXPECT_EQ(last().ending(), Ending::kClose);
   end_after_head();
   EXPECT_EQ(Answer("", Ending::kClose), "");
-  EXPECT_EQ(last().refusal(), Refusal::kCut);
+  EXPECT_EQ(Reason(), Refusal::kCut);
   end_after_head();
   RestartNode();
   EXPECT_EQ(Answer(RecordOf(28, {8, 0})), "");
-  EXPECT_EQ(last().refusal(), Refusal::kCut);
+  EXPECT_EQ(Reason(), Refusal::kCut);
 }
 
 TEST_F(GatewayConversation, AllHeldStreamsShareOneBudget) {
@@ -298,7 +312,7 @@ TEST_F(GatewayConversation, LargeRequestsShareOneBudgetThatSmallOnesDoNotNeed) {
     Open("\x15" + BigEndianBytes(kInspectedBytesMax, 8));
     last().FromAsker(std::string(kInspectedBytesMax - 100, 'x'));
   }
-  EXPECT_EQ(last().refusal(), Refusal::kOverloaded);
+  EXPECT_EQ(Reason(), Refusal::kOverloaded);
   EXPECT_EQ(Open(ReadOf(21, "v")), ReadOf(21, "v"));
 }
 
@@ -332,7 +346,7 @@ TEST_F(GatewayConversation, ACopyThatIsBehindIsRefusedOnlyIfOtherOwnersHaveEvery
   Judge({{ShardId(1)}, {ShardId(1), ShardId(2)}});
   for (const int type : {17, 19, 21, 25}) {
     EXPECT_EQ(Open(ReadOf(type, "v")), "");
-    EXPECT_EQ(last().refusal(), Refusal::kBehind);
+    EXPECT_EQ(Reason(), Refusal::kBehind);
   }
   for (const std::string& passed :
        {ReadOf(21, "v", 3), ReadOf(21, "_seriesKey"), ReadOf(21, "v", 2, TextField(3, "m")),
@@ -343,7 +357,7 @@ TEST_F(GatewayConversation, ACopyThatIsBehindIsRefusedOnlyIfOtherOwnersHaveEvery
   EXPECT_EQ(Answer(RecordOf(28, {8, 2})), RecordOf(28, {8, 2}));
   Ask(ReadOf(27, "w"));
   EXPECT_EQ(Answer(RecordOf(28, {8, 0})), "");
-  EXPECT_EQ(last().refusal(), Refusal::kBehind);
+  EXPECT_EQ(Reason(), Refusal::kBehind);
   clock_.Advance(kVerdictLife);
   EXPECT_EQ(Open(ReadOf(21, "v")), "") << "an expired verdict costs one wait";
   clock_.Advance(kVerdictWaitMax);
@@ -357,7 +371,7 @@ TEST_F(GatewayConversation, ARefusalThatRestsOnALeavingOwnerWaitsForANewerVerdic
     Judge(moving);
     clock_.Advance(Duration(1));
     EXPECT_EQ(Open(read), "");
-    EXPECT_EQ(last().refusal(), std::nullopt);
+    EXPECT_EQ(Reason(), std::nullopt);
   };
   hold_read();
   Judge({{ShardId(1)}, {ShardId(1)}});
@@ -366,12 +380,12 @@ TEST_F(GatewayConversation, ARefusalThatRestsOnALeavingOwnerWaitsForANewerVerdic
   hold_read();
   Judge(moving);
   last().Resume();
-  EXPECT_EQ(last().refusal(), Refusal::kBehind);
+  EXPECT_EQ(Reason(), Refusal::kBehind);
   hold_read();
   EXPECT_EQ(Open(ReadOf(21, "v", 3)), ReadOf(21, "v", 3)) << "other reads do not wait";
   clock_.Advance(kVerdictWaitMax);
   Open(read);
-  EXPECT_EQ(last().refusal(), Refusal::kBehind) << "absent servers cost only one wait";
+  EXPECT_EQ(Reason(), Refusal::kBehind) << "absent servers cost only one wait";
   clock_.Advance(kVerdictOverdue);
   EXPECT_EQ(Open(ReadOf(21, "v", 3)), "") << "an overdue verdict still gets its own wait";
   clock_.Advance(kVerdictWaitMax);
@@ -392,7 +406,7 @@ TEST_F(GatewayConversation, ReadsWaitTwoSecondsForAVerdictOnThisStart) {
   Open(ReadOf(21, "v"));
   Judge({{ShardId(2)}, {ShardId(1), ShardId(2)}});
   last().Resume();
-  EXPECT_EQ(last().refusal(), Refusal::kBehind);
+  EXPECT_EQ(Reason(), Refusal::kBehind);
 }
 
 TEST_F(GatewayConversation, EachHttpResponseNamesTheStart) {

@@ -2,9 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/disk_watch.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
+
+#include <unistd.h>
 
 #include "wire/gateway_protocol.h"
 
@@ -34,6 +37,11 @@ std::string MeasureDirectories(const server::NodeConfig& config, std::uint64_t h
 void DiskWatch::Start() {
   // Only one measurement runs at a time, so the worker has room for it.
   static_cast<void>(worker_.Submit([this] {
+    const bool lacks_file = !guard_.file.empty() && ::access(guard_.file.c_str(), F_OK) != 0;
+    loop_.Post([this, lacks_file] {
+      shared_.client_port =
+          lacks_file ? std::min(guard_.port, wire::ClientPort::kServed) : guard_.port;
+    });
     loop_.Post([this, headers = MeasureDirectories(config_, host_)] {
       const Instant now = loop_.clock().Now();
       shared_.disk_headers = headers;

@@ -31,7 +31,7 @@ Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, 
       environment_{loop, shared_, options_.node, handshakes_, options_.tls.get(), buffer_},
       watch_(loop, options_.node, shared_, [this] { FollowNode(); }),
       down_watch_(loop, shared_, options_.refusal_socket),
-      disk_watch_(loop, shared_, options_.config, options_.host),
+      disk_watch_(loop, shared_, options_.config, options_.host, options_.guard),
       poller_({loop.clock(),
                [&loop](Instant when, Task task) {
                  loop.Post([&loop, when, task = std::move(task)] { loop.RunAt(when, task); });
@@ -39,7 +39,9 @@ Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, 
                sender, files, options_.config, shared_.gate, [this] { AdvanceAll(); },
                options_.default_servers,
                [this](const wire::DownMembers& down) { down_watch_.Note(down); },
-               &shared_.damaged_shards, &shared_.deletes}) {}
+               &shared_.damaged_shards, &shared_.deletes,
+               options_.clients.listen.empty() ? nullptr : &routes_}),
+      clients_(options_.clients, options_.config, loop.clock(), sender, routes_, shared_.clients) {}
 
 void Gateway::Start() {
   disk_watch_.Start();
@@ -48,6 +50,7 @@ void Gateway::Start() {
 }
 
 void Gateway::FollowNode() {
+  if (!shared_.gate.is_listening()) routes_.NoteNodeEnd();
   UpdateListeners();
   poller_.Update();
   AdvanceAll();
@@ -62,9 +65,7 @@ void Gateway::UpdateListeners() {
   if (!shared_.gate.is_listening()) return CloseListeners();
   if (!listeners_.empty()) return;
   // A node reads its certificate when it starts, so the gateway does the same.
-  if (const Status loaded = options_.tls ? options_.tls->Reload() : Status(); !loaded) {
-    log::Warn("Keeping the previous certificate", {{"error", loaded.error().message}});
-  }
+  ReloadCertificate(options_.tls.get());
   for (const HostPort& address : options_.listen) {
     const Status listens = ListenForAskers(address).and_then([this](UniqueFd listener) {
       const int fd = listener.get();
@@ -122,8 +123,9 @@ void Gateway::AdvanceAll(std::uint64_t after) {
 }
 
 void Gateway::LogRefusal(const Conversation& conversation) {
-  const std::optional<Refusal> refusal = conversation.refusal();
-  if (!refusal || refusal == Refusal::kBehind) return;
+  const std::optional<RefusalReport>& report = conversation.refusal();
+  if (!report || report->reason == Refusal::kBehind) return;
+  const Refusal refusal = report->reason;
   if (const Instant now = loop_.clock().Now(); now >= log_second_end_) {
     log_second_end_ = now + std::chrono::seconds(1);
     lines_in_second_ = 0;
@@ -135,9 +137,9 @@ void Gateway::LogRefusal(const Conversation& conversation) {
   if (refusal == Refusal::kDamagedWrite) {
     return log::Warn(
         "Withheld a damaged write; if this repeats, set the sender's handoff queues aside",
-        {{"shard", conversation.written_shard().value()}});
+        {{"shard", report->written_shard.value()}});
   }
-  log::Warn("Refused a read", {{"reason", Name(*refusal)}, {"error", conversation.node_error()}});
+  log::Warn("Refused a read", {{"reason", Name(refusal)}, {"error", report->node_error}});
 }
 
 }  // namespace almanac::gateway

@@ -1,10 +1,11 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The gateway in front of one data node's TCP port. It stores nothing, and has one job: a reply to
-// a read is right, or the asker learns that the read has failed.
+// The gateway in front of one data node. It stores nothing. On the TCP port it has one job: a reply
+// to a read is right, or the asker learns that the read has failed. clients/ serves the HTTP port.
 //
-// Layer: gateway. One thread moves all bytes, and others compute the TLS handshakes.
+// Layer: gateway. One thread moves all bytes of the TCP port, and others compute its TLS
+// handshakes.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "gateway/clients/client_port.h"
 #include "gateway/connection.h"
 #include "gateway/disk_watch.h"
 #include "gateway/down_watch.h"
@@ -25,7 +27,7 @@ namespace almanac::gateway {
 inline constexpr std::size_t kGatewayConnectionsMax = 20'000;
 
 struct GatewayOptions {
-  server::NodeConfig config;
+  server::NodeConfig config{};
   std::vector<HostPort> listen{};  ///< Without host names.
   NodeEndpoint node{};
   std::shared_ptr<tls::ServerContext> tls{};
@@ -33,6 +35,8 @@ struct GatewayOptions {
   std::uint64_t host = 0;                      ///< See DiskWatch.
   std::vector<std::string> default_servers{};  ///< See PollerEnvironment.
   std::string refusal_socket{};                ///< See DownWatch.
+  ClientPortOptions clients{};
+  PortGuard guard{};
 };
 
 /// Confined to the loop. Stop the loop and the sender before you destroy it.
@@ -41,6 +45,8 @@ class Gateway {
   Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, FileSystem& files);
 
   void Start();
+  /// It is not confined to the loop.
+  [[nodiscard]] ClientPort& clients() { return clients_; }
   [[nodiscard]] const SharedState& state() const { return shared_; }
 
  private:
@@ -71,7 +77,9 @@ class Gateway {
   NodeWatch watch_;
   DownWatch down_watch_;
   DiskWatch disk_watch_;
+  RouteBoard routes_;
   VerdictPoller poller_;
+  ClientPort clients_;
 };
 
 }  // namespace almanac::gateway

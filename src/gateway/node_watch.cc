@@ -31,6 +31,7 @@ void NodeWatch::Connect() {
 
 void NodeWatch::Advance() {
   const Channel::State state = link_->Open();
+  shared_.gate.NoteDial(link_->is_refused());
   if (state == Channel::State::kFailed) return Retry(link_->failure());
   if (state != Channel::State::kOpen) return link_->Wait();
   ReadGate& gate = shared_.gate;

@@ -43,6 +43,8 @@ class ReadGate {
   /// Names the node's present process, or the next one while the node is down.
   [[nodiscard]] std::string start() const { return std::to_string(start_); }
 
+  /// If the host has refused the last connection, the node does not run.
+  void NoteDial(bool is_refused) { is_refused_ = is_refused; }
   void NoteListening() { is_listening_ = true; }
   void NoteFirstAnswer(Instant now) {
     has_answered_ = true;
@@ -60,6 +62,7 @@ class ReadGate {
   }
 
   [[nodiscard]] bool is_listening() const { return is_listening_; }
+  [[nodiscard]] bool is_refused() const { return is_refused_; }
   [[nodiscard]] bool has_answered() const { return has_answered_; }
   /// The end of the wait for the next verdict, if that wait has begun. Admit() can begin it.
   [[nodiscard]] std::optional<Instant> wait_end() const { return wait_end_; }
@@ -99,6 +102,7 @@ class ReadGate {
 
   std::uint64_t start_;
   bool is_listening_ = false;
+  bool is_refused_ = false;
   bool has_answered_ = false;
   ReadVerdict verdict_;
   Instant asked_at_ = Instant::min();

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/shared_state.h"
 
+#include <format>
+
 namespace almanac::gateway {
 
 std::string_view Name(Refusal refusal) {
@@ -40,6 +42,20 @@ std::string SharedState::Metrics() const {
   const std::string refused = begin("address_refused", "1 for each address that is refused now.");
   for (const std::string& address : refused_addresses) {
     text += refused + "{address=\"" + address + "\"} 1\n";
+  }
+  add("client_port_guarded", "1 if no client reaches the node without the gateway.",
+      client_port == wire::ClientPort::kGuarded ? 1 : 0);
+  add("client_connections", "Open connections from clients.", clients.connections);
+  add("client_requests_total", "Requests of clients.", clients.requests);
+  add("forwarded_queries_total", "Queries that another node has answered.", clients.forwarded);
+  add("forward_failures_total", "Attempts to forward after which the next choice was tried.",
+      clients.forward_failures);
+  constexpr auto kClientReasons = std::to_array<std::string_view>(
+      {"denied", "owners-down", "behind", "malformed", "overloaded"});
+  const std::string denied = begin("client_refusals_total", "Refusals of clients, by reason.");
+  for (std::size_t at = 0; at < kClientReasons.size(); ++at) {
+    text += std::format("{}{{reason=\"{}\"}} {}\n", denied, kClientReasons.at(at),
+                        clients.refusals.at(at).load());
   }
   const std::string name = begin("refusals_total", "Connections that were ended, by reason.");
   for (std::size_t at = 0; at < refusals.size(); ++at) {

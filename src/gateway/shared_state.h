@@ -7,6 +7,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <set>
@@ -33,6 +34,19 @@ enum class Refusal : std::uint8_t {
   kSilentUpload,
 };
 [[nodiscard]] std::string_view Name(Refusal refusal);
+
+/// Why the gateway has refused a client's request or connection.
+enum class ClientRefusal : std::uint8_t { kDenied, kOwnersDown, kBehind, kMalformed, kOverloaded };
+
+/// Thread-safe.
+struct ClientCounters {
+  std::atomic<std::size_t> connections{0};
+  std::atomic<std::uint64_t> requests{0};
+  std::atomic<std::uint64_t> forwarded{0};
+  std::atomic<std::uint64_t> forward_failures{0};
+  std::array<std::atomic<std::uint64_t>, static_cast<std::size_t>(ClientRefusal::kOverloaded) + 1>
+      refusals{};
+};
 
 /// With the buffers of TLS, these two keep 1,000 connections below 128 MB.
 inline constexpr std::size_t kQueuedBytesMax = std::size_t{12} << 20U;
@@ -66,6 +80,9 @@ struct SharedState {
   std::uint64_t probes = 0;
   std::uint64_t address_refusals = 0;
   std::set<std::string> refused_addresses{};  ///< Numeric. The node cannot connect to them now.
+
+  wire::ClientPort client_port = wire::ClientPort::kBare;
+  ClientCounters clients{};  ///< The threads of the client port use these.
 
   void Count(Refusal refusal) { ++refusals.at(static_cast<std::size_t>(refusal)); }
   /// In the text format of Prometheus.

@@ -19,7 +19,7 @@ class GatewayUpload : public ::testing::Test {
     upload_.to_node().Clear();
   }
   bool IsOpenAfter(int ticks) {
-    while (ticks-- > 0 && upload_.ending() == Ending::kOpen) upload_.TickUpload();
+    while (ticks-- > 0 && upload_.ending() == Ending::kOpen) upload_.Tick();
     return upload_.ending() == Ending::kOpen;
   }
   /// Asks for the measurements of the database, on a new connection.
@@ -43,7 +43,7 @@ TEST_F(GatewayUpload, IsResetAfterTheSilenceWhichEachByteBeginsAgain) {
   EXPECT_TRUE(IsOpenAfter(kSilentUploadTicksMax));
   EXPECT_FALSE(IsOpenAfter(1));
   EXPECT_EQ(upload_.ending(), Ending::kReset);
-  EXPECT_EQ(upload_.refusal(), Refusal::kSilentUpload);
+  EXPECT_EQ(upload_.refusal().value_or(RefusalReport()).reason, Refusal::kSilentUpload);
 }
 
 TEST_F(GatewayUpload, LastsWhileStallProbesArriveButNotForOtherRequests) {
@@ -65,9 +65,9 @@ TEST_F(GatewayUpload, LastsWhileTheNodeTakesNoBytes) {
 
 TEST_F(GatewayUpload, LastsWhileTheNodeIndexesAFinishedArchive) {
   Send(head_ + block_ + std::string(1023, '\0'));
-  EXPECT_TRUE(upload_.awaits_upload());
+  EXPECT_EQ(upload_.awaits(), Exchange::Awaits::kUpload);
   Send({"\0", 1});
-  EXPECT_FALSE(upload_.awaits_upload());
+  EXPECT_NE(upload_.awaits(), Exchange::Awaits::kUpload);
   EXPECT_TRUE(IsOpenAfter(10 * kSilentUploadTicksMax));
 }
 
@@ -76,7 +76,7 @@ TEST_F(GatewayUpload, NoOtherRequestIsTakenForOne) {
     Conversation other(shared_);
     other.FromAsker(start);
     other.FromAsker(head_ + block_);
-    EXPECT_FALSE(other.awaits_upload());
+    EXPECT_NE(other.awaits(), Exchange::Awaits::kUpload);
   }
 }
 

@@ -46,6 +46,32 @@ wire::DownMembers DownMembersIn(const boost::json::object& verdict) {
   return {http::JsonTexts(verdict, "down-servers"), http::JsonTexts(verdict, "down-data-nodes")};
 }
 
+/// Null if the verdict repeats the id `known`.
+std::shared_ptr<const wire::QueryRoutes> RoutesIn(const boost::json::object& verdict,
+                                                  std::uint64_t known) {
+  const auto routes = std::make_shared<wire::QueryRoutes>();
+  const boost::json::object* sent = http::FindJsonObject(verdict, "routes");
+  if (sent == nullptr) return routes;
+  routes->id = ParseUnsigned(http::JsonText(*sent, "id")).value_or(0);
+  if (routes->id == known) return nullptr;
+  for (const boost::json::object& node : http::JsonObjects(*sent, "nodes")) {
+    routes->nodes.push_back({http::JsonText(node, "tcp"), http::JsonText(node, "http"),
+                             http::JsonFlag(node, "running"), http::JsonFlag(node, "fit")});
+  }
+  for (const boost::json::object& each : http::JsonObjects(*sent, "databases")) {
+    const wire::DatabaseRoute route{
+        http::JsonNumbers(each, "owners"), http::JsonNumbers(each, "homes"),
+        http::JsonNumbers(each, "behind"), http::JsonFlag(each, "unsettled")};
+    for (const std::string& name : http::JsonTexts(each, "names")) {
+      routes->databases.emplace(HexDecode(name).value_or(""), route);
+    }
+  }
+  for (const std::string& name : http::JsonTexts(*sent, "monitors")) {
+    routes->monitors.push_back(HexDecode(name).value_or(""));
+  }
+  return routes;
+}
+
 }  // namespace
 
 Task VerdictPoller::UnlessSuperseded(Task task) {
@@ -97,11 +123,12 @@ void VerdictPoller::BeginRound() {
                std::ranges::find_first_of(servers_, env_.default_servers) == servers_.end()) {
       log::Warn("-meta-servers names none of the node's meta servers; check it", {{"file", path}});
     }
+    listed_ = servers_;
+    PublishServers();
     if (servers_.empty()) {
       return PauseRound(*text ? path + " names no meta server; run add-data"
                               : "cannot read the node's meta servers: " + text->error().message);
     }
-    listed_ = servers_;
     std::ranges::reverse(servers_);
     // Its host may be off, and its timeout would then delay the next leader's first verdict.
     const auto lost = std::ranges::find(servers_, lost_leader_);
@@ -171,6 +198,9 @@ void VerdictPoller::Ask() {
     request.headers.Add(std::string(wire::kDeletesHeader),
                         wire::FormatDeleteReport(env_.deletes->Report(now)));
   }
+  if (env_.gate.is_refused()) request.headers.Add(wire::kNodeEndedHeader, "true");
+  if (env_.routes != nullptr)
+    request.headers.Add(wire::kRoutesHeader, std::to_string(env_.routes->id()));
   const auto response = std::make_shared<Result<http::ClientResponse>>();
   const Task then = UnlessSuperseded([this, response, now] { Receive(*response, now); });
   env_.sender.Send(std::move(request), [this, response, then](Result<http::ClientResponse> got) {
@@ -208,6 +238,7 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
   }
   leader_ = servers_.back();
   hinted_.clear();
+  PublishServers();
   TakeReceipts(body, asked_at);
   const Instant now = env_.clock.Now();
   // No request lasts this long, so the response has waited while this host was paused.
@@ -219,10 +250,16 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
                         {SortedShardsIn(body, "behind"), SortedShardsIn(body, "covered"),
                          SortedShardsIn(body, "changing")},
                         asked_at, now);
+  if (env_.routes != nullptr)
+    env_.routes->NoteVerdict(RoutesIn(body, env_.routes->id()), asked_at, now);
   if (env_.on_down_members) env_.on_down_members(DownMembersIn(body));
   // The pause bounds the load if two gateways claim one node, and end each other's requests.
   env_.run_at(asked_at + kBetweenPollRounds / 5, UnlessSuperseded([this] { Ask(); }));
   env_.on_change();
+}
+
+void VerdictPoller::PublishServers() {
+  if (env_.routes != nullptr) env_.routes->NoteServers({listed_, leader_});
 }
 
 void VerdictPoller::PauseRound(const std::string& why) {

@@ -20,6 +20,7 @@
 #include "config/node_config.h"
 #include "gateway/delete_log.h"
 #include "gateway/read_gate.h"
+#include "gateway/route_board.h"
 #include "http/client/client.h"
 
 namespace almanac::gateway {
@@ -40,6 +41,7 @@ struct PollerEnvironment {
   /// The poller takes these, and reports them to the leader. Optional.
   std::set<ShardId>* damaged_shards = nullptr;
   DeleteLog* deletes = nullptr;  ///< The same.
+  RouteBoard* routes = nullptr;  ///< Null unless the gateway takes clients.
 };
 
 /// Confined to the loop.
@@ -68,6 +70,7 @@ class VerdictPoller {
   void AskForDownMembers(const std::string& server);
   void Receive(const Result<http::ClientResponse>& response, Instant asked_at);
   void TakeReceipts(const boost::json::object& verdict, Instant asked_at);
+  void PublishServers();
   void PauseRound(const std::string& why);
   /// Returns a task that does nothing if another attempt has begun meanwhile.
   [[nodiscard]] Task UnlessSuperseded(Task task);

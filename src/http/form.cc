@@ -96,9 +96,10 @@ class ParameterizedValue {
   std::string_view rest_;  ///< Empty, or from the first ';' on.
 };
 
-/// One part behind its boundary: header lines, an empty line, the value. Files are no parameters.
-void AddPart(Form& form, std::string_view part) {
+/// One part behind its boundary: header lines, an empty line, the value.
+void AddPart(Form& form, Form* files, std::string_view part) {
   std::optional<std::string> name;
+  Form* into = &form;
   for (;;) {
     const std::size_t end = part.find("\r\n");
     if (end == std::string_view::npos) return;
@@ -107,14 +108,15 @@ void AddPart(Form& form, std::string_view part) {
     if (line.empty()) break;
     if (!EqualsIgnoreCase(TakeUntil(line, ":"), "Content-Disposition")) continue;
     const ParameterizedValue disposition(line);
-    if (!disposition.Is("form-data") || disposition.Parameter("filename")) return;
+    if (disposition.Parameter("filename")) into = files;
+    if (!disposition.Is("form-data") || into == nullptr) return;
     name = disposition.Parameter("name");
   }
-  if (name) form.AddIfNew(std::move(*name), std::string(part));
+  if (name) into->AddIfNew(std::move(*name), std::string(part));
 }
 
 /// A body that is cut off counts for nothing.
-void AddMultipart(Form& form, std::string_view body, std::string_view boundary) {
+void AddMultipart(Form& form, Form* files, std::string_view body, std::string_view boundary) {
   if (boundary.empty()) return;
   std::vector<std::string_view> parts;
   const std::string delimiter = "\r\n--" + std::string(boundary);
@@ -134,7 +136,7 @@ void AddMultipart(Form& form, std::string_view body, std::string_view boundary) 
     rest.remove_prefix(end + delimiter.size());
   }
   if (rest.empty()) return;
-  for (const std::string_view part : parts) AddPart(form, part);
+  for (const std::string_view part : parts) AddPart(form, files, part);
 }
 
 bool MayCarryForm(std::string_view method) {
@@ -181,7 +183,7 @@ Form QueryParameters(std::string_view raw_query) {
   return form;
 }
 
-Form ParseForm(const Request& request) {
+Form ParseForm(const Request& request, Form* files) {
   Form form;
   const ParameterizedValue type(
       MayCarryForm(request.method) ? request.headers.Get("Content-Type").value_or("") : "");
@@ -189,7 +191,7 @@ Form ParseForm(const Request& request) {
   AddPairs(form, request.raw_query);
   // Behind the query, unlike the other kind: so does Go.
   if (type.Is("multipart/form-data")) {
-    AddMultipart(form, request.body, type.Parameter("boundary").value_or(""));
+    AddMultipart(form, files, request.body, type.Parameter("boundary").value_or(""));
   }
   return form;
 }

@@ -27,6 +27,8 @@ class Form {
   /// Empty and missing are different answers.
   [[nodiscard]] std::optional<std::string_view> Get(std::string_view name) const;
   [[nodiscard]] std::size_t size() const { return values_.size(); }
+  [[nodiscard]] auto begin() const { return values_.begin(); }
+  [[nodiscard]] auto end() const { return values_.end(); }
   /// Fails if a pair was dropped, because it was malformed or beyond the limit.
   [[nodiscard]] Status CheckWhole() const;
 
@@ -47,7 +49,8 @@ class Form {
 
 /// Body and query together, as Go reads them: what is in the query counts after an urlencoded body,
 /// and before a multipart one. The body of a POST, PUT or PATCH is read if its Content-Type is
-/// application/x-www-form-urlencoded or multipart/form-data, else not at all.
-[[nodiscard]] Form ParseForm(const Request& request);
+/// application/x-www-form-urlencoded or multipart/form-data, else not at all. An uploaded file is
+/// no parameter; the first one of each name goes to `files`, if that is given.
+[[nodiscard]] Form ParseForm(const Request& request, Form* files = nullptr);
 
 }  // namespace almanac::http

@@ -19,6 +19,8 @@ import server_routes
 from callers import CALLERS, OTHER, OWN, SCHEMA, STRANGER, Caller, Findings, Port
 
 CONSOLE, NODE, RAFT, GATEWAY_METRICS, SERVER = 8084, 8086, 8089, 8090, 8091
+#: Where a data node listens in a container. Only a shell in there reaches it, and that has the node's files too.
+BEHIND_GATEWAY = "127.0.0.2"
 #: The states in /proc/net of a socket that takes packets from any address.
 LISTENING = {"tcp": "0A", "udp": "07"}
 
@@ -44,6 +46,8 @@ def listeners(pid):
 def find_ports(findings, host, outside, ca_file, exempt):
     """The host's ports that have routes. One that the outside cannot reach is tried from the host itself."""
     for protocol, bound, number in set(listeners(host.pid)):
+        if str(bound) == BEHIND_GATEWAY:
+            continue
         address = host.address if bound.is_unspecified else str(bound)
         port = Port(address, number, outside, "" if number == GATEWAY_METRICS else ca_file)
         is_open = not bound.is_loopback and (protocol == "udp" or port.accepts())

@@ -55,8 +55,10 @@ class Examples(unittest.TestCase):
     def start_host(self, **node_variables):
         node_config, server_config = self.folder / "influxdb.conf", self.folder / "influxdb-meta.conf"
         server = self.start(f"{harness.BIN}/influxd-meta", "-config", server_config, "-single-server")
+        node_variables["INFLUXDB_HTTP_BIND_ADDRESS"] = inner = f"{access.BEHIND_GATEWAY}:8086"
         self.start(data_node.real_program().path, "-config", node_config, **node_variables)
-        self.start(f"{harness.BIN}/influxd-gateway", "run", "-config", node_config, "-metrics", ":8090")
+        self.gateway = self.start(f"{harness.BIN}/influxd-gateway", "run", "-config", node_config, "-metrics", ":8090",
+                                  "-http-listen", f"{ADDRESS}:8086", "-http-node", inner)
         self.tool("user", "create", ADMIN[0], "-as-admin")
         self.tool("add-data", "localhost:8088")
         self.node = Port(ADDRESS, 8086, ca_file=self.ca_file)
@@ -68,6 +70,10 @@ class Examples(unittest.TestCase):
         ports = access.check(self.start_host(), ADMIN, ca_file=self.ca_file, exempt=[8088], secrets=[SECRET])
         self.assertEqual(sorted(port.number for port in ports), [8084, 8086, 8089, 8090, 8091])
         self.assertEqual(self.node.query(Caller(*ADMIN), "SHOW DATABASES")[0].get("values"), None)
+        self.gateway.terminate()
+        self.gateway.wait(30)
+        self.assertFalse(self.node.accepts())
+        self.assertNotIn("a password", "".join(log.read_text() for log in self.folder.glob("*.log")))
 
     def test_the_check_notices_weaker_settings(self):
         hosts = self.start_host(INFLUXDB_HTTP_PROM_READ_AUTH_ENABLED="false", INFLUXDB_HTTP_PPROF_ENABLED="false",

@@ -6,7 +6,7 @@ The routes are those of the reference's services/httpd/handler.go, and the state
 """
 import time
 
-from callers import CALLERS, FEED, OTHER, OWN, READER, ROOT, SCHEMA, STRANGER, USERS, WRITER, Caller, query_target
+from callers import CALLERS, FEED, OTHER, OWN, READER, SCHEMA, STRANGER, USERS, WRITER, Caller, query_target
 
 import wire  # isort: skip
 
@@ -27,7 +27,7 @@ STATEMENTS = {
         "SHOW MEASUREMENT CARDINALITY ON {db}", "SHOW SERIES EXACT CARDINALITY FROM {db}.././",
         "SHOW MEASUREMENT EXACT CARDINALITY FROM {db}.././", "SHOW TAG KEY CARDINALITY FROM {db}.././",
         "SHOW TAG VALUES CARDINALITY FROM {db}.././ WITH KEY =~ /./", "SHOW FIELD KEY CARDINALITY FROM {db}.././",
-        "SHOW CONTINUOUS QUERIES", "SHOW QUERIES", "SHOW SERVERS"),
+        "SHOW CONTINUOUS QUERIES"),
     "WRITE": ("DELETE FROM salaries", "DROP SERIES FROM salaries", "DROP RETENTION POLICY absent ON {db}",
               "DROP CONTINUOUS QUERY yearly ON {db}"),
     "READ and WRITE": (
@@ -41,26 +41,22 @@ STATEMENTS = {
         f"SET PASSWORD FOR {WRITER.name} = 'a password'", f"GRANT ALL ON {{db}} TO {READER.name}",
         f"GRANT ALL PRIVILEGES TO {READER.name}", f"REVOKE ALL ON {{db}} FROM {WRITER.name}",
         f"REVOKE ALL PRIVILEGES FROM {WRITER.name}", f"SHOW GRANTS FOR {WRITER.name}", "SHOW USERS", "SHOW STATS",
-        "SHOW DIAGNOSTICS", "SHOW SHARDS", "SHOW SHARD GROUPS", "SHOW SUBSCRIPTIONS",
+        "SHOW DIAGNOSTICS", "SHOW SHARDS", "SHOW SHARD GROUPS", "SHOW SUBSCRIPTIONS", "SHOW QUERIES", "SHOW SERVERS",
         f"CREATE SUBSCRIPTION new ON {FEED}.autogen DESTINATIONS ALL 'http://127.0.0.1:8086'",
         f"DROP SUBSCRIPTION feed ON {FEED}.autogen"),
 }
 #: They run on OWN, whatever else they name.
 CONFINED = ("SHOW DATABASES", "SHOW TAG KEYS FROM {db}.././", "SHOW TAG VALUES FROM {db}.././ WITH KEY =~ /./",
             "SHOW MEASUREMENTS WITH MEASUREMENT = {db}.autogen.salaries")
-#: What permissions.md lists as the node's own: its words, the callers, and statements that show a part of SCHEMA.
+#: A node would show a part of SCHEMA for these, so its gateway must refuse them.
 NODES_OWN = (
-    ("`SHOW ... CARDINALITY`", USERS, (
-        "SHOW SERIES EXACT CARDINALITY ON {db} GROUP BY *", "SHOW MEASUREMENT EXACT CARDINALITY ON {db} GROUP BY *",
-        "SHOW TAG KEY CARDINALITY ON {db}", "SHOW TAG VALUES CARDINALITY ON {db} WITH KEY =~ /./",
-        "SHOW FIELD KEY CARDINALITY ON {db}")),
-    ("`SHOW SERIES`", [READER], ("SHOW SERIES FROM {db}.././", "SHOW SERIES CARDINALITY FROM {db}.././")),
-    ("`SHOW FIELD KEYS`", [READER], ("SHOW FIELD KEYS FROM {db}.././",)),
-    ("`SHOW MEASUREMENTS ON *.*`", [READER], ("SHOW MEASUREMENTS ON *.*",)),
-)
+    "SHOW SERIES EXACT CARDINALITY ON {db} GROUP BY *", "SHOW MEASUREMENT EXACT CARDINALITY ON {db} GROUP BY *",
+    "SHOW TAG KEY CARDINALITY ON {db}", "SHOW TAG VALUES CARDINALITY ON {db} WITH KEY =~ /./",
+    "SHOW FIELD KEY CARDINALITY ON {db}", "SHOW SERIES FROM {db}.././", "SHOW SERIES CARDINALITY FROM {db}.././",
+    "SHOW FIELD KEYS FROM {db}.././", "SHOW MEASUREMENTS ON *.*")
 #: Each with the database of its request.
-FOREIGN_SOURCES = ((f"{OTHER}..salaries", OWN), (f"m, {OTHER}.././", OWN), ("salaries", OTHER),
-                   (f"(SELECT value FROM (SELECT value FROM {OTHER}..salaries))", OWN))
+FOREIGN_SOURCES = ((f"{OWN}..m", OTHER), ("m", OWN), (f"{OTHER}..salaries", OWN), (f"m, {OTHER}.././", OWN),
+                   ("salaries", OTHER), (f"(SELECT value FROM (SELECT value FROM {OTHER}..salaries))", OWN))
 
 
 def snappy(message):
@@ -99,21 +95,17 @@ def try_statements(findings, node, caller, database):
 
 
 def try_nodes_own(findings, node):
-    page = (ROOT / "docs/permissions.md").read_text()
-    for words, callers, statements in NODES_OWN:
-        assert words in page, f"permissions.md does not list {words}"
-        for caller in callers:
-            for statement in statements:
-                findings.expect(node, caller, "GET", query_target(statement.format(db=OTHER)), [200], hidden=(),
-                                shown=b'"series"')
+    for caller in USERS:
+        for statement in NODES_OWN:
+            findings.expect(node, caller, "GET", query_target(statement.format(db=OTHER)), [403])
 
 
 def try_continuous_queries(findings, node):
-    """The reader may create one, but none that reads OTHER. The error says to create it ON the source."""
+    """The reader may create none, whether it reads OTHER or writes into the request's database."""
     for at, (source, default) in enumerate(FOREIGN_SOURCES):
         statement = (f"CREATE CONTINUOUS QUERY c{at} ON {OWN} BEGIN SELECT count(value) INTO copy FROM {source} "
                      "GROUP BY time(52w) END")
-        findings.expect(node, READER, "POST", query_target(statement, default), [200], shown=b" ON ")
+        findings.expect(node, READER, "POST", query_target(statement, default), [403])
 
 
 def try_all(findings, node, admin):
@@ -132,7 +124,7 @@ def try_all(findings, node, admin):
     findings.expect(node, Caller(admin.name, "a wrong password"), "GET", query_target("SHOW DATABASES"), [401])
     try_nodes_own(findings, node)
     try_continuous_queries(findings, node)
-    # The statements of NODES_OWN would show the subscription's password there, but only after the node's next interval.
+    # Its readers would find the subscription's password there, but only after the node's next interval.
     monitor, = node.query(admin, "SHOW DIAGNOSTICS FOR 'config-monitor'")
     if dict(zip(monitor["columns"], monitor["values"][0]))["store-enabled"]:
-        findings.faults.append(f"{node} stores its statistics in _internal, whose tags every user can read")
+        findings.faults.append(f"{node} stores its statistics in _internal, with the subscriptions' passwords")

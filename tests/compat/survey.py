@@ -107,6 +107,7 @@ class Survey:
         program = scenario.REAL or data_node.fake_program(harness.BIN)
         node = gated_node.GatedNode(harness.BIN, program, f"{self.cluster.root}/{name}", operator_kit.QUICK, addresses)
         node.gateway.program = str(Path(self.cluster.bin_dir, gated_node.PROGRAM))
+        node.gateway.takes_clients = self.cluster.bin_dir == harness.BIN
         self.cluster.gateways.append(node.gateway)
         self.cluster.data.append(node)
         self.names[name] = node.start().tcp

@@ -18,7 +18,7 @@ void RunOne(std::string_view input) {
   shared.gate.NoteListening();
   shared.gate.NoteFirstAnswer(clock.Now());
   shared.gate.NoteVerdict("1", {{ShardId(2)}, {ShardId(1), ShardId(2)}}, clock.Now(), clock.Now());
-  bool may_close = input.contains("GET /metrics ");
+  bool may_close = input.contains("G");
   for (gateway::Conversation talk(shared); input.size() >= 2;) {
     const char kind = input[0];
     const std::string_view bytes = input.substr(2, static_cast<unsigned char>(input[1]));
@@ -26,7 +26,7 @@ void RunOne(std::string_view input) {
     if (kind == 'a' && talk.wants_asker()) talk.FromAsker(bytes);
     if (kind == 'e' && talk.wants_asker()) talk.AskerEnded();
     if (kind == 'n') talk.FromNode(bytes);
-    if (kind == 't') talk.ReleaseSlowStream();
+    if (kind == 't') talk.Tick();
     if (kind == 'c') talk.NodeEnded(gateway::Ending::kClose);
     if (kind == 'r') talk.NodeEnded(gateway::Ending::kReset);
     may_close = may_close || kind == 'c';

@@ -173,6 +173,10 @@ class DataNode:
         """A command that replaces itself by the node."""
         return []
 
+    def bypassed(self) -> "DataNode":
+        """The node as a client would see it without a gateway."""
+        return self
+
     def wait_up(self, seconds: float = 30) -> None:
         def is_up() -> bool:
             if not self.alive():

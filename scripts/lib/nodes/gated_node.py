@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A data node with its gateway, for the demo, tests and benchmarks.
 
-The gateway listens on the node's TCP address, and `influxd-gateway rebind` gives the node another port.
+The gateway listens on the node's two addresses, and `influxd-gateway rebind` gives the node other ports.
 """
 import contextlib
+import copy
 import http.client
 import os
 import signal
@@ -25,12 +26,15 @@ def why_not_rebind(bin_dir: str) -> str:
 
 
 class Gateway:
-    """The gateway of one node, on the node's host. While it does not run, the node's TCP address refuses callers."""
+    """The gateway of one node, on the node's host. While it does not run, the node's addresses refuse callers."""
 
     def __init__(self, bin_dir: str, node: DataNode) -> None:
         #: A test of upgrades names the program of another release here.
         self.program = os.path.join(bin_dir, PROGRAM)
         self._node, self.node_port, self._metrics_port = node, pc.free_port(), pc.free_port()
+        self.http_port = pc.free_port()
+        #: Whether the gateway takes the node's clients from the next start of both.
+        self.takes_clients = True
         self.name = node.name + "-gateway"
         # It is outside the node's directory, which tests fill and replace.
         self.log = Path(node.root).with_name(self.name + ".log")
@@ -42,8 +46,17 @@ class Gateway:
         return f"{self._node.tcp.rpartition(':')[0]}:{self.node_port}"
 
     @property
+    def to_http(self) -> str:
+        """The same for a client."""
+        return f"{self._node.http.rpartition(':')[0]}:{self.http_port}" if self.takes_clients else self._node.http
+
+    @property
     def _listen(self) -> str:
         return self._node.tcp
+
+    @property
+    def _http_listen(self) -> str:
+        return self._node.http
 
     @property
     def _metrics(self) -> str:
@@ -56,6 +69,8 @@ class Gateway:
         command = [*self._node.settings.prefix, self.program, "run",
                    "-config", os.path.join(self._node.root, "influxdb.conf"),
                    "-listen", self._listen, "-node", self.to_node, "-metrics", self._metrics]
+        if self.takes_clients:
+            command += ["-http-listen", self._http_listen, "-http-node", self.to_http]
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             start_new_session=True, env=environment)
@@ -124,7 +139,15 @@ class GatedNode(DataNode):
         return super().start(wait)
 
     def _launcher(self) -> list[str]:
-        return [*self._rebind, f"{self.tcp.rpartition(':')[2]}={self.gateway.node_port}"] if self.has_gateway else []
+        changes = f"{self.tcp.rpartition(':')[2]}={self.gateway.node_port}"
+        if self.gateway.takes_clients:
+            changes += f",{self.http.rpartition(':')[2]}={self.gateway.http_port}"
+        return [*self._rebind, changes] if self.has_gateway else []
+
+    def bypassed(self) -> DataNode:
+        bare = copy.copy(self)
+        bare.http = self.gateway.to_http if self.has_gateway else self.http
+        return bare
 
     def restart_with_gateway(self, has_gateway: bool) -> None:
         """Takes the gateway out, or puts it back in."""

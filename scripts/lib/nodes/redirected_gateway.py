@@ -43,23 +43,29 @@ class RedirectedGateway(Gateway):
 
     def __init__(self, bin_dir: str, node: DataNode) -> None:
         super().__init__(bin_dir, node)
-        self._port, self._is_redirected = pc.free_port(), False
+        self._port, self._client_port, self._is_redirected = pc.free_port(), pc.free_port(), False
 
     @property
     def _listen(self) -> str:
         return f"{pc.LOOPBACK}:{self._port}"
 
+    @property
+    def _http_listen(self) -> str:
+        return f"{pc.LOOPBACK}:{self._client_port}"
+
     def start(self) -> None:
         if self._is_redirected:
             return super().start()
         _change_route("add", self.to_node, self._node.tcp)
+        _change_route("add", self.to_http, self._node.http)
         super().start()
+        _change_route("add", self._node.http, self._http_listen)
         _change_route("add", self._node.tcp, self._listen)
         self._is_redirected = True
 
     def remove(self) -> None:
         if self._is_redirected:
-            _change_route("delete", self._node.tcp)
-            _change_route("delete", self.to_node)
+            for address in (self._node.tcp, self._node.http, self.to_node, self.to_http):
+                _change_route("delete", address)
             self._is_redirected = False
         self.kill()

@@ -1,8 +1,8 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(http_server
-  SOURCES acceptor.cc answer_head.cc answer_writer.cc boost_sources.cc connection.cc connection_streaming.cc request_reader.cc server.cc
-          server_exchange.cc server_loop.cc stream.cc
+  SOURCES acceptor.cc answer_head.cc answer_writer.cc boost_sources.cc connection.cc connection_streaming.cc message_stream.cc
+          request_reader.cc server.cc server_exchange.cc server_loop.cc stream.cc
   DEPS almanac_http almanac_tls
   PRIVATE_DEPS Boost::headers)
 # Asio and Beast are compiled once, in boost_sources.cc: each user of theirs would cost seconds more.

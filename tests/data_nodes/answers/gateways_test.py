@@ -31,7 +31,7 @@ class Case(volume_kit.VolumeCase):
         asker.write(DATABASE, lines(range(10, 30)))
         pc.wait_for("the points are queued", asker.handoff_queues)
         before_return()
-        return returned.start(), other, asker
+        return returned.start(), other, asker.bypassed()  # Its gateway would forward the queries.
 
 
 class NewLeader(Case):
@@ -92,7 +92,7 @@ class Reads(Case):
             return {asker.count(DATABASE) for _ in range(30)}
         self.assertEqual(counts(), {30})
         self.wait_readiness(returned, "catching-up")
-        self.assertEqual((counts(), returned.count(DATABASE), asker.count("alone")), ({30}, 10, 10))
+        self.assertEqual((counts(), returned.bypassed().count(DATABASE), asker.count("alone")), ({30}, 10, 10))
         self.assertGreater(returned.gateway.refusals("behind"), 0)
         self.assertEqual([node.gateway.metrics()["shards_behind"] for node in self.cluster.data], [1, 0, 0])
 

@@ -117,8 +117,10 @@ class Access(WithDataNode):
             self.skipTest("the fake lets only an admin create a continuous query")
 
         def create(name, on, source, user="root"):
-            self.node.query(f"CREATE CONTINUOUS QUERY {name} ON {on} BEGIN SELECT count(v) INTO t FROM {source} "
-                            "GROUP BY time(1h) END", on, credentials=(user, kit.PASSWORD))
+            """The servers' own rule is for nodes without a gateway."""
+            node = self.node.bypassed()
+            node.query(f"CREATE CONTINUOUS QUERY {name} ON {on} BEGIN SELECT count(v) INTO t FROM {source} "
+                       "GROUP BY time(1h) END", on, credentials=(user, kit.PASSWORD))
 
         def stored():
             return [query["Name"] for database in self.cluster.metadata()["Databases"]

@@ -31,6 +31,7 @@ class UpgradeCase(job_kit.JobCase):
         nodes = [self.cluster.new_data(kit.QUICK) for _ in range(count)]
         for node in nodes:
             node.gateway.program = os.path.join(released.programs(released.LAST), gated_node.PROGRAM)
+            node.gateway.takes_clients = False
             self.cluster.must("add-data", node.start().tcp)
         return nodes
 
@@ -124,6 +125,7 @@ class Defaults(UpgradeCase):
                 node.stop()
                 node.gateway.stop()
                 node.gateway.program = os.path.join(harness.BIN, gated_node.PROGRAM)
+                node.gateway.takes_clients = True
                 node.start()
                 self.cluster.must("maintenance", "end", "-delay", "0s", node.tcp)
             load.wait_for(200)

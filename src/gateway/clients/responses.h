@@ -1,0 +1,50 @@
+// Copyright The Almanac Authors.
+// SPDX-License-Identifier: Apache-2.0
+//
+// The responses that the gateway writes or changes, and the access log.
+//
+// Layer: gateway.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+#include "config/node_config.h"
+#include "gateway/clients/request.h"
+
+namespace almanac::gateway {
+
+/// A forwarded query has this header. The next gateway authorizes it as any other, so a client
+/// gains nothing from sending it.
+inline constexpr std::string_view kForwardHeader = "Almanac-Forwarded-To";
+/// Its value. A gateway refuses another value than its own, so no query reaches a node that has
+/// taken over the address, or that checks less than the client's node.
+[[nodiscard]] std::string ForwardMark(const std::string& tcp_address,
+                                      const server::NodeConfig& config);
+
+/// Whether a data node has written the response, and not its gateway or any other program.
+[[nodiscard]] bool IsFromDataNode(const http::MessageHead& response);
+
+/// A cluster answers 500 where a single node rejects a line with 400, so clients repeat the batch
+/// forever. This corrects the status if the error shows that the other lines were stored.
+void CorrectStatusOfWrite(http::MessageHead* response);
+
+/// Writes a whole response in the node's form. A status of 200 gives an empty body.
+void WriteOwnResponse(const ClientRequest& request, const Problem& problem, bool keeps_alive,
+                      const http::ByteSink& sink);
+
+struct AccessRecord {
+  std::string client{};
+  Instant began{};
+  int status = 0;                ///< 0 if the client has got no response.
+  bool is_user_checked = false;  ///< A node has accepted the credentials, if it needs any.
+  bool is_cut = false;
+  std::string node{};   ///< The other node that has answered.
+  std::string error{};  ///< The gateway's own.
+};
+/// Omits successful writes and health checks.
+void LogAccess(const ClientRequest& request, const AccessRecord& record,
+               const server::NodeConfig& config, Instant now);
+
+}  // namespace almanac::gateway
