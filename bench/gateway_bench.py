@@ -1,25 +1,27 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""Times writes and queries on real data nodes with and without gateways, in alternating pairs.
+"""Measures what gateways cost on real data nodes. gateway_clients.py has the parts about the client port.
 
-One cluster has a node that takes the requests and owns nothing, two bare owners, and two owners behind gateways. Each
-pair has a database with two replicas, so every write and every read crosses the network.
+For the TCP port, one cluster has a bare node that takes the requests and owns nothing, two bare owners, and two owners
+behind gateways. Each pair has a database with two replicas, so every write and every read crosses the network.
 """
 import argparse
 import collections
 import concurrent.futures
 import contextlib
 import functools
-import itertools
 import os
+import resource
 import statistics
 import subprocess
 import sys
 import time
 import urllib.parse
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from pathlib import Path
+from collections.abc import Iterator, Sequence
 
+import gateway_clients
+from compare_bench import machine
+from gateway_rig import START, Seconds, cpu_seconds, paired_ratio, time_in_turn
 from move_bench import verdict
 
 import data_node  # isort: skip
@@ -30,8 +32,6 @@ DATABASES = ("bare", "gated")
 BATCH, BATCHES = 5000, 8
 CLIENTS, QUERIES_PER_CLIENT = 80, 4
 AGGREGATES = "SELECT count(v), min(v), max(v), mean(v), sum(v) FROM m"
-START = 1_700_000_000 * 10**9
-Seconds = dict[str, list[float]]
 
 
 def start_nodes(stack: contextlib.ExitStack, bin_dir: str, builds: dict[str, str], program: data_node.Program,
@@ -60,22 +60,6 @@ def start_nodes(stack: contextlib.ExitStack, bin_dir: str, builds: dict[str, str
                     ",".join(node.tcp for node in homes)).check_returncode()
     pc.wait_for("the leader marks the disks", lambda: all(node.markers() for node in (*bare, *gated)), 60, 0.5)
     return asker, gated
-
-
-def time_in_turn(databases: Sequence[str], rounds: int, action: Callable[[str], object]) -> Seconds:
-    seconds: Seconds = {database: [] for database in databases}
-    for order in itertools.islice(itertools.cycle(itertools.permutations(databases)), rounds):
-        for database in order:
-            began = time.perf_counter()
-            action(database)
-            seconds[database].append(time.perf_counter() - began)
-    return seconds
-
-
-def paired_ratio(figures: list[float], baselines: list[float]) -> tuple[float, str]:
-    """The median, and a text that also has the quartiles."""
-    low, median, high = statistics.quantiles(a / b for a, b in zip(figures, baselines, strict=True))
-    return median, f"{median:.2f} (quartiles {low:.2f} and {high:.2f} of {len(figures)} pairs)"
 
 
 def report(label: str, goal: float, seconds: Seconds) -> None:
@@ -114,9 +98,6 @@ def crowd(asker: data_node.DataNode, gated: list[gated_node.GatedNode], rounds: 
             return "failed"
         return "right" if [row["count"] for row in rows] == [BATCH * BATCHES] else "failed"
 
-    def cpu_seconds(processes: Iterable[subprocess.Popen[bytes] | None]) -> float:
-        lines = (Path(f"/proc/{each.pid}/stat").read_text().split() for each in processes if each)
-        return sum(int(line[13]) + int(line[14]) for line in lines) / os.sysconf("SC_CLK_TCK")
     gateways, owners = [node.gateway.process for node in gated], [node.process for node in gated]
     before = cpu_seconds(gateways), cpu_seconds(owners)
     seen: dict[str, collections.Counter[str]] = {database: collections.Counter() for database in DATABASES}
@@ -131,21 +112,12 @@ def crowd(asker: data_node.DataNode, gated: list[gated_node.GatedNode], rounds: 
           f"{verdict(behind <= bare)}", flush=True)
 
 
-def thread_nanoseconds(node: gated_node.GatedNode) -> collections.Counter[str]:
-    """The CPU time of a gateway's threads, by their names without numbers."""
-    times: collections.Counter[str] = collections.Counter()
-    assert node.gateway.process is not None
-    for task in Path(f"/proc/{node.gateway.process.pid}/task").iterdir():
-        times[(task / "comm").read_text().rstrip("\n-0123456789")] += int((task / "schedstat").read_text().split()[0])
-    return times
-
-
 def read_rate(asker: data_node.DataNode, gated: list[gated_node.GatedNode], rounds: int) -> None:
     """The nodes share this machine, so a gateway's limit is computed from the time of its main thread."""
     def totals() -> tuple[float, float, float]:
-        threads = sum(map(thread_nanoseconds, gated), collections.Counter[str]())
-        return time.perf_counter(), threads["gateway"] / 1e9, threads.total() / 1e9
-    queries, before = 100 * rounds, totals()
+        gateways = [node.gateway.process for node in gated]
+        return time.perf_counter(), cpu_seconds(gateways, "gateway"), cpu_seconds(gateways)
+    queries, before = 25 * rounds, totals()
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         list(pool.map(lambda _: asker.query(AGGREGATES.replace("FROM m", "FROM small"), "gated"), range(queries)))
     seconds, main_thread, all_threads = (b - a for a, b in zip(before, totals(), strict=True))
@@ -153,6 +125,17 @@ def read_rate(asker: data_node.DataNode, gated: list[gated_node.GatedNode], roun
           f"{main_thread / seconds:.0%} busy; each takes {1000 * all_threads / queries:.1f} ms of CPU time, "
           f"{1000 * main_thread / queries:.1f} ms of it on the main thread, so a gateway with enough cores passes "
           f"{queries / main_thread:.0f} a second", flush=True)
+
+
+def compare_tcp_ports(bin_dir: str, program: data_node.Program, rounds: int) -> None:
+    for name in ("plain", "TLS"):
+        with contextlib.ExitStack() as stack:
+            asker, gated = start_nodes(stack, bin_dir, {"gated": bin_dir}, program, name == "TLS")
+            for load, goal, seconds in measure(asker, gated, DATABASES, rounds):
+                report(f"{name}, {load}", goal, seconds)
+            if name == "TLS":
+                read_rate(asker, gated, rounds)
+                crowd(asker, gated, max(1, rounds // 12))
 
 
 def prepare() -> data_node.Program:
@@ -164,19 +147,22 @@ def prepare() -> data_node.Program:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("-bin", required=True)
+    parts = {"proxy": gateway_clients.compare_proxies, "forward": gateway_clients.compare_routes,
+             "cluster": gateway_clients.compare_shapes, "tcp": compare_tcp_ports}
+    parser = argparse.ArgumentParser(prog="./dev bench gateway", description="Measures what gateways cost.")
+    parser.add_argument("-bin", required=True, help=argparse.SUPPRESS)
     parser.add_argument("-rounds", type=int, default=12, choices=range(2, 1000), metavar="N")
+    parser.add_argument("-only", choices=parts, nargs="+", default=parts)
     options = parser.parse_args()
-    bin_dir, program = os.path.abspath(options.bin), prepare()
-    for name in ("plain", "TLS"):
-        with contextlib.ExitStack() as stack:
-            asker, gated = start_nodes(stack, bin_dir, {"gated": bin_dir}, program, name == "TLS")
-            for load, goal, seconds in measure(asker, gated, DATABASES, options.rounds):
-                report(f"{name}, {load}", goal, seconds)
-            if name == "TLS":
-                read_rate(asker, gated, options.rounds)
-                crowd(asker, gated, options.rounds // 2)
+    program = prepare()
+    # Tests limit a data node to one core.
+    os.environ.setdefault("GOMAXPROCS", str(os.cpu_count()))
+    files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    print(machine(), flush=True)
+    for name in options.only:
+        print(f"== {name}", flush=True)
+        parts[name](os.path.abspath(options.bin), program, options.rounds)
 
 
 if __name__ == "__main__":

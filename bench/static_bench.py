@@ -11,13 +11,14 @@ import sys
 import compare_bench
 import gateway_bench
 from compare_systems import Meta
+from gateway_rig import paired_ratio
 from move_bench import verdict
 
 SPEED_GOAL = 0.95
 
 
 def report_speed(figures: list[float], baselines: list[float]) -> None:
-    median, text = gateway_bench.paired_ratio(figures, baselines)
+    median, text = paired_ratio(figures, baselines)
     print(f"  speed, static over dynamic: {text}, goal {SPEED_GOAL}: {verdict(median >= SPEED_GOAL)}", flush=True)
 
 
