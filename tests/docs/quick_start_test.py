@@ -170,16 +170,22 @@ class Trial(TrialCase):
         self.assertRegex(self.run_commands("almanac-trial logs 1; almanac-trial stop -wipe"),
                          "(?s)meta1/log.*data1/log.*gateway1/log.*Gateway starting")
 
-    def test_the_nodes_read_from_each_other_through_gateways(self):
-        def reads():
+    def test_clients_and_nodes_pass_the_gateways(self):
+        def total(name):
             metrics = self.run_commands("curl -fsS 127.0.0.{1,2,3}:28088/metrics")
-            return sum(map(int, re.findall(r"(?m)^almanac_gateway_reads_total (\d+)", metrics)))
+            return sum(map(int, re.findall(rf"(?m)^almanac_gateway_{name} (\d+)", metrics)))
         self.run_commands("almanac-trial start -servers 1\n" + WRITE)
         owners = self.run_commands("influxd-ctl -bind 127.0.0.1:28091 show-shards")
         (asker,) = [f"127.0.0.{n}" for n in (1, 2, 3) if f"127.0.0.{n}:" not in owners]
-        before = reads()
-        self.assertIn(",1]]", self.run_commands(COUNT.replace("127.0.0.2", asker)))
-        self.assertGreater(reads(), before)
+        count = COUNT.replace("127.0.0.2", asker)
+        self.assertEqual(total("client_port_guarded"), 3)
+        pc.wait_for("the query is forwarded to an owner",
+                    lambda: ",1]]" in self.run_commands(count) and total("forwarded_queries_total"), 30, 0.2)
+        self.assertRegex(self.run_commands(f"cat {FILES}/gateway{asker[-1]}/log"), r"SELECT.count")
+        # The node's own port, so that the node reads from an owner.
+        before = total("reads_total")
+        self.assertIn(",1]]", self.run_commands(count.replace("28086", "28085")))
+        self.assertGreater(total("reads_total"), before)
 
     def test_names_a_single_node_influxdb(self):
         stock = Path(single_node.PROGRAMS, "influxd")
@@ -194,7 +200,7 @@ class Trial(TrialCase):
                           "stop 1", "up"):
             self.assert_refused(arguments, 2, "see almanac-trial help")
         self.assert_refused("status", 1, "there is no cluster")
-        for port in (28086, 28087, 28088):
+        for port in (28085, 28086, 28087, 28088):
             with socket.create_server(("127.0.8.2", port)):
                 self.assert_refused("start -net 127.0.8", 1, f"127.0.8.2:{port} is in use by process {os.getpid()} ")
         self.assertEqual(list(self.shell.directory.iterdir()), [])
@@ -317,6 +323,13 @@ class BareNodes(TrialCase):
         self.assertRegex(self.run_commands(f"mv {program} .; {self.START}; mv influxd-gateway {program}"),
                          "no gateway runs for data1 data2.*\n.*cannot find influxd-gateway\n.*install the package")
         self.assert_bare_until_the_next_start()
+
+    def test_no_warning_once_the_servers_accept_bare_nodes(self):
+        start = f"influxd-gateway rebind 1=2 {self.START}"
+        self.assertIn("Warning", self.run_commands(start))
+        self.assertNotIn("Warning", self.run_commands(
+            f"almanac-trial stop; printf '[shards]\\nexpect-gateways = false\\n' >>{FILES}/meta1/config; {start}"))
+        self.assertEqual(self.gateways(), ["none"] * 2)
 
     def test_on_a_host_that_refuses_the_gateways(self):
         # The kernel allows a process one seccomp listener.
