@@ -89,7 +89,7 @@ Requires(pre): /usr/sbin/useradd /usr/sbin/groupadd
 Requires: nftables (iproute or iproute2)
 
 %description gateway
-Corrects or refuses the node's replies to the reads of other nodes.
+Checks and routes the requests of clients, and corrects the node's replies to other nodes.
 
 %files gateway -f gateway.list
 
@@ -105,7 +105,15 @@ if %{has_systemd} && systemctl --quiet is-active influxd-gateway.service; then
 fi
 
 %preun gateway
-if [ "$1" = 0 ] && %{has_systemd}; then systemctl disable --now influxd-gateway.service influxd-gateway-refusal.socket influxd-repair.service || :; fi
+if [ "$1" = 0 ] && %{has_systemd}; then
+  /usr/libexec/almanac/gateway-redirect remove || :
+  systemctl disable --now influxd-gateway-refusal.socket influxd-repair.service || :
+fi
 
 %postun gateway
+# After a rollback to 0.12.0, the rules end with the gateway again, because that release cannot remove them otherwise.
+if [ ! -e /usr/lib/systemd/system/influxd-gateway-guard.service ]; then
+  rm -rf /var/lib/influxd-gateway /etc/systemd/system/sysinit.target.wants/influxd-gateway-redirect.service
+  if %{has_systemd}; then systemctl stop influxd-gateway-guard.service 2>/dev/null || :; fi
+fi
 %{reload_units}

@@ -68,6 +68,7 @@ class Installed(unittest.TestCase):
                      "lib/systemd/system/influxd-gateway-redirect.service", "bin/almanac-trial",
                      "libexec/almanac/gateway-refusal", "lib/systemd/system/influxd-gateway-refusal.socket",
                      "lib/systemd/system/influxd-gateway-refusal@.service",
+                     "lib/systemd/system/influxd-gateway-guard.service",
                      "share/man/man8/influxd-meta.8.gz", "share/man/man1/influxd-ctl.1.gz",
                      "share/man/man1/influxd_ctl.1.gz", "share/bash-completion/completions/influxd-ctl",
                      "share/bash-completion/completions/influxd_ctl", "share/zsh/vendor-completions/_influxd-ctl",
