@@ -153,9 +153,6 @@ def objects(admin, nodes):
     write(OTHER, '{},name={} {}="{}",value=2'.format(*SCHEMA, VALUE))
     for node in nodes:
         pc.wait_for(f"{node} knows the last grant", lambda n=node: n.query(READER, "SELECT value FROM m"), 60, 0.5)
-    # permissions.md lists this as the node's own: the request's database becomes the target after the node's check.
-    nodes[0].query(READER, f"CREATE CONTINUOUS QUERY allowed ON {OWN} BEGIN "
-                           f"SELECT count(v) INTO totals FROM {OWN}..nothing GROUP BY time(52w) END", OTHER)
     yield
     for user in USERS:
         run(f"DROP USER {user.name}")

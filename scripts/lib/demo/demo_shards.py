@@ -44,7 +44,8 @@ class Act:
 
     def check_remote_read(self, empty_node: data_node.DataNode, database: str, points: int) -> None:
         def gateway_reads() -> float:
-            return sum(node.gateway.metrics()["reads_total"] for node in self.nodes.all if node.has_gateway)
+            return sum(node.gateway.metrics()[name] for node in self.nodes.all if node.has_gateway
+                       for name in ("reads_total", "forwarded_queries_total"))
         pc.wait_for("the new node knows the database", lambda: database in empty_node.databases())
         before = gateway_reads()
         self.story.check(empty_node.count(database) == points, f"the new node reads {points} points from the others")

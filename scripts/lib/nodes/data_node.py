@@ -173,8 +173,12 @@ class DataNode:
         """A command that replaces itself by the node."""
         return []
 
+    @property
+    def _client_address(self) -> str:
+        return self.http
+
     def bypassed(self) -> "DataNode":
-        """The node as a client would see it without a gateway."""
+        """The node as a client would see it without a gateway. Use the result only for requests."""
         return self
 
     def wait_up(self, seconds: float = 30) -> None:
@@ -258,9 +262,9 @@ class DataNode:
         headers = dict(headers or {})
         if user := credentials or self.credentials:
             headers["Authorization"] = "Basic " + base64.b64encode(":".join(user).encode()).decode()
-        connection = http.client.HTTPConnection(self.http, timeout=timeout)
+        connection = http.client.HTTPConnection(self._client_address, timeout=timeout)
         if self.settings.http_tls:
-            connection = http.client.HTTPSConnection(self.http, timeout=timeout, context=_trusting_context())
+            connection = http.client.HTTPSConnection(self._client_address, timeout=timeout, context=_trusting_context())
         with contextlib.closing(connection):
             connection.request(method, target, body, headers)
             yield connection

@@ -124,6 +124,8 @@ class GatedNode(DataNode):
         self.gateway = Gateway(bin_dir, self)
         #: Whether the next start has a gateway.
         self.has_gateway = True
+        #: Whether this object's own requests pass the gateway.
+        self.asks_gateway = True
         self._rebind = [os.path.join(bin_dir, PROGRAM), "rebind"]
         self._config = ""
 
@@ -143,6 +145,10 @@ class GatedNode(DataNode):
         if self.gateway.takes_clients:
             changes += f",{self.http.rpartition(':')[2]}={self.gateway.http_port}"
         return [*self._rebind, changes] if self.has_gateway else []
+
+    @property
+    def _client_address(self) -> str:
+        return self.http if self.asks_gateway else self.bypassed().http
 
     def bypassed(self) -> DataNode:
         bare = copy.copy(self)

@@ -78,6 +78,8 @@ class Case(gateway_kit.GatewayCase):
 
         def ask():
             self.assertEqual(self.judge.differences(("SELECT count(*) FROM net", *SELECTIVE), 1, others), {})
+            askers = [other.bypassed() for other in others]  # As for a continuous query.
+            self.assertEqual(self.judge.differences(("SELECT count(*) FROM net",), 1, askers), {})
             return is_over()
         pc.wait_for(f"{node.name} is fit again", ask, 180)
 

@@ -43,6 +43,7 @@ class Case(tls_kit.TlsCase):
         self.asker.write(DATABASE, (f'm v={n},text="{TEXT}" {START + n * 10**9}' for n in range(POINTS)),
                          consistency="all")
         self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())
+        self.asker.asks_gateway = False  # Its gateway would forward the queries.
 
     def start_reading(self, read, *arguments, ticks=100):
         """Returns the future result and the owner that is read, once that has computed for `ticks` of 10 ms."""
@@ -107,7 +108,7 @@ class Flux(Case):
         """The count, or the text of an error."""
         script = (f'from(bucket: "{DATABASE}/rp") |> range(start: 2020-01-01T00:00:00Z) '
                   f'|> filter(fn: (r) => r._field == "text" and {condition}) {steps} |> count()')
-        request = urllib.request.Request(f"http://{self.asker.http}/api/v2/query", script.encode(),
+        request = urllib.request.Request(f"http://{self.asker.gateway.to_http}/api/v2/query", script.encode(),
                                          {"Content-Type": "application/vnd.flux"})
         try:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=300) as response:

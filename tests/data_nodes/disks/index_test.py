@@ -32,7 +32,7 @@ class Index(job_kit.JobCase):
         wait_verified(self.cluster)
         before = self.contents(emptied)
         disk_kit.empty_index(emptied, DATABASE, 1)
-        self.assertEqual(emptied.count(DATABASE), 0)
+        self.assertEqual(emptied.bypassed().count(DATABASE), 0)
         found = wait_status(self.cluster, "the finding", lambda found: "index-incomplete" in codes(found), 60)
         self.assertEqual(found["verdict"], "warning")
         self.assertIn(FINDING, self.cluster.nodes[0].tail(10**7))

@@ -129,9 +129,9 @@ class ContinuousQueries(QuerierCase):
         time.sleep(15)
         written = other.count("db", "live")
         holder.start()
-        self.assertLess(holder.count("db", "live"), written)
+        self.assertLess(holder.bypassed().count("db", "live"), written)
         pc.wait_for("the holder runs the query", holder.continuous_query_runs, 90, 0.1)
-        self.assertGreaterEqual(holder.count("db", "live"), written)
+        self.assertGreaterEqual(holder.bypassed().count("db", "live"), written)
         self.serving = [other, holder]
         if scenario.REAL:
             self.assertEqual(self.bad_intervals(), {})

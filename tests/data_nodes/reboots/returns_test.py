@@ -52,6 +52,7 @@ class Case(gateway_kit.GatewayCase):
             for node in self.cluster.data:
                 if node is self.asker or self.readiness(node.tcp) == "ok":
                     self.assertEqual(node.count(DATABASE), self.points, f"{node.name}, {time.monotonic() - began} s")
+            self.assertEqual(self.asker.bypassed().count(DATABASE), self.points)
             refused.append(returned.gateway.metrics()["shards_behind"])
             time.sleep(0.02)
         self.assertGreater(returned.gateway.refusals("behind"), 0)
@@ -112,7 +113,7 @@ class Returns(Case):
             server.kill()
         pc.wait_for("the verdicts expire", lambda: not any(
             node.gateway.metrics()["has_verdict"] for node in owners), 60, 0.5)
-        self.assertEqual({self.asker.count(DATABASE) for _ in range(50)}, {self.points})
+        self.assertEqual({node.count(DATABASE) for node in [self.asker, self.asker.bypassed()] * 25}, {self.points})
 
 
 class Healthy(Case):

@@ -138,7 +138,7 @@ class Losses(DoubtCase):
         damaged.lose_shards(DATABASE)
         damaged.gateway.kill()   # The node gets its metadata, but the server cannot list it.
         data_node.DataNode.start(damaged, wait=False)
-        pc.wait_for("the node runs", lambda: damaged.request("GET", "/ping")[0] == 204, 30, 0.1)
+        pc.wait_for("the node runs", lambda: damaged.bypassed().request("GET", "/ping")[0] == 204, 30, 0.1)
         with self.unwatched():
             damaged.gateway.start()
             damaged.wait_up()
@@ -200,7 +200,7 @@ class Losses(DoubtCase):
         (node,) = self.begin_flushed(count=1)
         self.cluster.create_database("young", 1)
         node.gateway.kill()   # The server cannot list the node.
-        node.write("young", lines([0]))
+        node.bypassed().write("young", lines([0]))
         node.kill()
         node.damage_shard("young", *self.cluster.shards("young"))
         node.start()

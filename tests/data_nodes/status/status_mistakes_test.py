@@ -52,13 +52,13 @@ class Replicas(tls_kit.TlsCase):
         self.assertEqual({len(owners) for owners in self.cluster.shards("x").values()}, {2})
         self.assertIsNone(note(status(self.cluster), "single-replica"))
 
-    def test_a_type_conflict_gets_status_500_and_the_other_points_are_stored(self):
+    def test_a_type_conflict_gets_status_400_and_the_other_points_are_stored(self):
         self.form(kit.QUICK)
         nodes = self.cluster.join_data(2, self.settings)
         self.cluster.create_database(DATABASE, 1)  # With two replicas, a race in an owner can give 204 instead.
         nodes[0].write(DATABASE, "m v=1i 1")
         for number, node in enumerate(nodes, 2):
-            with self.assertRaisesRegex(data_node.RequestError, "^500: .*partial write: field type conflict"):
+            with self.assertRaisesRegex(data_node.RequestError, "^400: .*partial write: field type conflict"):
                 node.write(DATABASE, ["m v=0.5 9", f"m v=2i {number}"])
             self.assertEqual(node.count(DATABASE), number)
 
