@@ -186,18 +186,23 @@ IoOutcome Channel::Read(std::span<char> into) {
   return got;
 }
 
-bool Channel::Send(ByteQueue& queue) {
-  const std::size_t before = queue.size();
-  while (!queue.empty() && !is_broken()) {
-    std::array<std::string_view, kPiecesPerSend> room;
-    const std::span<std::string_view> pieces = queue.Gather(room);
-    const IoOutcome put = tls_ ? tls_->Write(pieces) : WriteSome(socket_.get(), pieces);
+bool Channel::Send(ByteQueue& queue, std::string_view more) {
+  const std::size_t before = queue.size() + more.size();
+  while (queue.size() + more.size() > 0 && !is_broken()) {
+    std::array<std::string_view, kPiecesPerSend + 1> pieces;
+    std::size_t count = queue.Gather(std::span(pieces).first(kPiecesPerSend)).size();
+    if (count < kPiecesPerSend && !more.empty()) pieces.at(count++) = more;
+    const auto sent = std::span(pieces).first(count);
+    const IoOutcome put = tls_ ? tls_->Write(sent) : WriteSome(socket_.get(), sent);
     if (put.kind == IoOutcome::Kind::kWouldBlock) {
       Want(Readiness::kWritable);
+      queue.Append(more);
       return queue.size() < before;
     }
     has_send_failed_ = put.kind != IoOutcome::Kind::kMoved;
-    queue.Remove(put.bytes);
+    const std::size_t from_queue = std::min(put.bytes, queue.size());
+    queue.Remove(from_queue);
+    more.remove_prefix(put.bytes - from_queue);
   }
   queue.Clear();
   return before > 0;

@@ -51,8 +51,9 @@ class Channel {
   [[nodiscard]] State Open(WorkerPool* workers = nullptr);
   /// kEnded only after a clean close, which with TLS includes its close_notify.
   [[nodiscard]] IoOutcome Read(std::span<char> into);
-  /// Returns whether any bytes have left the queue. After a failure, it discards them.
-  bool Send(ByteQueue& queue);
+  /// Sends the queue, and then `more`, of which it queues only what the socket does not take.
+  /// Returns whether any bytes have left. After a failure, it discards them.
+  bool Send(ByteQueue& queue, std::string_view more = {});
   /// Closes the sending side cleanly. False if it must be called again.
   bool EndSending();
   /// Makes the destructor close the connection without a reset.

@@ -41,7 +41,7 @@ Async<CallEnding> ClientCall::Serve() {
     }
     if (!client_.is_flushed()) served = CallEnding::kReset;
   }
-  LogAccess(request_, record_, port_.config, strand_.now());
+  env_.log.Add(request_, record_);
   co_return *served;
 }
 
@@ -203,7 +203,11 @@ RelayOrder ClientCall::OrderFor(const http::MessageHead& head) {
           .stream = request_.is_query() ? nullptr : &parser_,
           .client = &client_,
           .on_head = [this](http::MessageHead& response) {
-            if (request_.kind == ClientRequest::Kind::kWrite) CorrectStatusOfWrite(&response);
+            if (request_.kind == ClientRequest::Kind::kWrite && response.status >= 400) {
+              CorrectStatusOfWrite(&response);
+              const std::string_view error = response.headers.Get("X-Influxdb-Error").value_or("");
+              record_.error = error.substr(0, error.find('\''));  // The line itself may follow.
+            }
             // Go's server rejects some requests before the node sees them, and a node checks its
             // limit on writes before the credentials.
             record_.is_user_checked =
@@ -215,9 +219,13 @@ RelayOrder ClientCall::OrderFor(const http::MessageHead& head) {
 
 CallEnding ClientCall::NoteRelayed(const Relayed& relayed) {
   record_.status = relayed.status;
-  record_.is_cut = relayed.kind != Relayed::Kind::kComplete;
-  if (record_.is_cut) return CallEnding::kReset;
-  return relayed.keeps_client ? CallEnding::kKeep : CallEnding::kClose;
+  if (relayed.kind == Relayed::Kind::kComplete) {
+    return relayed.keeps_client ? CallEnding::kKeep : CallEnding::kClose;
+  }
+  const bool has_left = client_.input() != Link::Input::kOpen || client_.channel().is_broken();
+  record_.error =
+      has_left ? "the client has left" : "the node has failed, or the body is malformed";
+  return CallEnding::kReset;
 }
 
 Async<std::optional<CallEnding>> ClientCall::Forward(const wire::RouteNode& node) {

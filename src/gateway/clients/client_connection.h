@@ -6,6 +6,7 @@
 // Layer: gateway.
 #pragma once
 
+#include "gateway/clients/responses.h"
 #include "gateway/clients/upstreams.h"
 
 namespace almanac::gateway {
@@ -15,6 +16,7 @@ struct ClientEnvironment {
   const LinkEnvironment& links;
   PortState& port;
   Upstreams& upstreams;
+  AccessLog& log;
 };
 
 /// Returns when the connection has ended. Wake the strand after a change of PortState::is_open.

@@ -17,7 +17,7 @@ namespace {
 
 constexpr unsigned kWorkersMin = 2;
 constexpr unsigned kWorkersMax = 8;
-constexpr std::size_t kClientReadBytes = std::size_t{256} << 10U;
+constexpr std::size_t kClientReadBytes = std::size_t{128} << 10U;
 /// For the queues of all threads. Beyond it, they read in small pieces.
 constexpr std::size_t kClientQueuedBytesMax = std::size_t{32} << 20U;
 constexpr int kClientsPerTurn = 64;
@@ -36,7 +36,8 @@ class ClientPort::Worker {
       : loop_(loop),
         queues_{queued_bytes_max},
         upstreams_(links_, port, std::bind_front(&Worker::Spawn, this)),
-        clients_{links_, port, upstreams_} {}
+        log_(loop, port.config),
+        clients_{links_, port, upstreams_, log_} {}
 
   void End() {
     loop_.Stop();
@@ -76,9 +77,13 @@ class ClientPort::Worker {
   std::vector<char> buffer_ = std::vector<char>(kClientReadBytes);
   const LinkEnvironment links_{loop_, queues_, buffer_};
   Upstreams upstreams_;
+  AccessLog log_;
   const ClientEnvironment clients_;
   std::list<std::unique_ptr<Strand>> strands_;
-  Thread thread_{"clients", [this] { loop_.Run(); }};
+  Thread thread_{"clients", [this] {
+                   loop_.Run();
+                   log_.Flush();
+                 }};
 };
 
 ClientPort::ClientPort(const ClientPortOptions& options, const server::NodeConfig& config,

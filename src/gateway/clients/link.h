@@ -53,8 +53,12 @@ class Link {
   bool Discard();
   /// Returns whether any bytes have left the outbox.
   bool Flush() { return channel_.Send(outbox_); }
+  /// Small pieces wait in the outbox for Flush(). Large ones leave at once, without a copy.
   [[nodiscard]] http::ByteSink sink() {
-    return [this](std::string_view bytes) { outbox_.Append(bytes); };
+    return [this](std::string_view bytes) {
+      if (bytes.size() < ByteQueue::kPieceBytes) return outbox_.Append(bytes);
+      channel_.Send(outbox_, bytes);
+    };
   }
 
   [[nodiscard]] Channel& channel() { return channel_; }

@@ -13,6 +13,8 @@ namespace {
 /// A node sends the head of a query's response before it runs the query.
 constexpr std::chrono::seconds kFirstSilenceMax{1};
 constexpr std::chrono::seconds kLaterSilenceMax{5};
+/// That head waits this long for the result, so that a small response leaves in one piece.
+constexpr std::chrono::milliseconds kHeadDelayMax{20};
 /// A write must arrive even if its client does not wait for the response.
 constexpr std::chrono::seconds kSilenceWithoutClientMax{60};
 
@@ -35,7 +37,11 @@ class Copier {
   }
   [[nodiscard]] const std::optional<Relayed>& outcome() const { return outcome_; }
   [[nodiscard]] bool has_answered() const { return status_ != 0; }
-  [[nodiscard]] bool awaits_client() const { return client_ != nullptr && !client_->is_flushed(); }
+  [[nodiscard]] bool awaits_client() const {
+    return client_ != nullptr && !client_->is_flushed() && !holds_head_;
+  }
+  [[nodiscard]] bool holds_head() const { return holds_head_; }
+  void ReleaseHead() { holds_head_ = false; }
   [[nodiscard]] bool has_client_left() const {
     return client_ != nullptr && client_->input() != Link::Input::kOpen;
   }
@@ -74,6 +80,7 @@ class Copier {
     for (bool wants_more = !awaits_client(); wants_more && !parser_->is_done() && !outcome_;) {
       const bool had_head = parser_->has_head();
       const Result<bool> got = node_.Receive(*parser_, [this](std::string_view bytes) {
+        holds_head_ = false;
         if (response_) response_->AddBody(bytes);
       });
       if (!got || (!*got && node_.input() != Link::Input::kOpen)) Abandon();
@@ -82,7 +89,8 @@ class Copier {
       if (wants_more) TakeHead();
       if (had_head && parser_->is_done() && response_) response_->End();
     }
-    if (client_ != nullptr) has_progress = client_->Flush() || has_progress;
+    if (outcome_ || parser_->is_done()) holds_head_ = false;
+    if (client_ != nullptr && !holds_head_) has_progress = client_->Flush() || has_progress;
     if (outcome_) return has_progress;
     if (parser_->is_done() && !awaits_client()) {
       // A node closes the connection if it answers before it has read the whole request.
@@ -107,7 +115,9 @@ class Copier {
     if (order_.on_head && !order_.on_head(head)) return End(Relayed::Kind::kRejected);
     status_ = head.status;
     keeps_client_ = head.keeps_alive;
-    if (client_ != nullptr) response_.emplace(head, client_->sink());
+    if (client_ == nullptr) return;
+    holds_head_ = client_->is_flushed();
+    response_.emplace(head, client_->sink());
   }
 
   Link& node_;
@@ -119,6 +129,7 @@ class Copier {
   std::optional<Relayed> outcome_;
   int status_ = 0;
   bool is_first_ = true;  ///< The head waits for the start of its body, if that has arrived.
+  bool holds_head_ = false;
   bool keeps_node_ = false;
   bool keeps_client_ = false;
 };
@@ -143,6 +154,11 @@ Async<Relayed> Relay(Strand& strand, Link& node, const RelayOrder& order) {
                             : order.deadline;
     if (!copier.outcome() && (now >= end || has_failed_check)) copier.Abandon();
     if (const std::optional<Relayed> outcome = copier.outcome()) co_return *outcome;
+    if (copier.holds_head()) {
+      if (now >= silent_since + kHeadDelayMax) copier.ReleaseHead();
+      if (copier.holds_head()) co_await strand.Pause(silent_since + kHeadDelayMax);
+      continue;
+    }
     const bool may_check = order.is_alive && !copier.awaits_client() && !copier.has_client_left();
     const Instant check_at =
         silent_since + (is_checked || copier.has_answered() ? kLaterSilenceMax : kFirstSilenceMax);

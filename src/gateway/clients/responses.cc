@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::size_t kLoggedStatementBytesMax = 2000;
 constexpr std::size_t kLoggedNameBytesMax = 255;
+constexpr std::chrono::milliseconds kLogDelayMax{100};
 
 bool TakePrefix(std::string_view* text, std::string_view prefix) {
   const bool has_it = text->starts_with(prefix);
@@ -75,16 +76,21 @@ void WriteOwnResponse(const ClientRequest& request, const Problem& problem, bool
   if (request.head.method != "HEAD") writer.AddBody(body);
 }
 
-void LogAccess(const ClientRequest& request, const AccessRecord& record,
-               const server::NodeConfig& config, Instant now) {
+void AccessLog::Add(const ClientRequest& request, const AccessRecord& record) {
   using enum ClientRequest::Kind;
   const ClientRequest::Kind kind = request.kind;
   if (kind == kReady || ((kind == kWrite || kind == kPing) && record.status / 100 == 2)) return;
   const bool needs_user =
-      config.http_auth && (kind <= kWrite || (kind == kDebug && config.pprof && config.pprof_auth));
+      config_.http_auth &&
+      (kind <= kWrite || (kind == kDebug && config_.pprof && config_.pprof_auth));
   const auto brief = [](std::string_view text) { return text.substr(0, kLoggedNameBytesMax); };
   const http::Headers& headers = request.head.headers;
-  const std::chrono::duration<double, std::milli> time = now - record.began;
+  const Instant now = loop_.clock().Now();
+  const auto tenths = (now - record.began) / std::chrono::microseconds(100);
+  if (!batch_) {
+    batch_.emplace();
+    loop_.RunAt(now + kLogDelayMax, [this] { Flush(); });
+  }
   log::Info("Request",
             {{"client", record.client},
              {"forwarded_for", brief(headers.Get("X-Forwarded-For").value_or(""))},
@@ -95,9 +101,9 @@ void LogAccess(const ClientRequest& request, const AccessRecord& record,
              {"statement",
               influxql::Redact(std::string_view(request.text).substr(0, kLoggedStatementBytesMax))},
              {"status", record.status},
-             {"time", std::format("{:.1f}ms", time.count())},
+             {"time", std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + "ms"},
              {"node", record.node},
-             {"error", record.is_cut ? "the connection was cut" : brief(record.error)}});
+             {"error", brief(record.error)}});
 }
 
 }  // namespace almanac::gateway

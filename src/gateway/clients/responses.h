@@ -6,10 +6,12 @@
 // Layer: gateway.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
-#include "base/clock.h"
+#include "base/log_queue.h"
+#include "base/os/event_loop.h"
 #include "config/node_config.h"
 #include "gateway/clients/request.h"
 
@@ -39,12 +41,25 @@ struct AccessRecord {
   Instant began{};
   int status = 0;                ///< 0 if the client has got no response.
   bool is_user_checked = false;  ///< A node has accepted the credentials, if it needs any.
-  bool is_cut = false;
-  std::string node{};   ///< The other node that has answered.
-  std::string error{};  ///< The gateway's own.
+  std::string node{};            ///< The other node that has answered.
+  std::string error{};           ///< It must quote neither a statement nor a line of points.
 };
-/// Omits successful writes and health checks.
-void LogAccess(const ClientRequest& request, const AccessRecord& record,
-               const server::NodeConfig& config, Instant now);
+
+/// The log of one thread. Confined to the loop; call Flush() on that thread at its end.
+class AccessLog {
+ public:
+  /// The referenced objects must outlive the log.
+  AccessLog(EventLoop& loop, const server::NodeConfig& config) : loop_(loop), config_(config) {}
+
+  /// Omits successful writes and health checks.
+  void Add(const ClientRequest& request, const AccessRecord& record);
+  void Flush() { batch_.reset(); }
+
+ private:
+  EventLoop& loop_;
+  const server::NodeConfig& config_;
+  /// Waking the log's thread for each line would cost as much as a fifth of a small query.
+  std::optional<log::LineBatch> batch_;
+};
 
 }  // namespace almanac::gateway

@@ -90,21 +90,16 @@ void AddPosition(std::uint64_t position, std::vector<std::uint64_t>* sorted) {
 }
 
 void AddToRoute(const CensusReport& census, const fitness::JudgedShard& shard,
-                const Readable& readable, const ReadFacts& facts, wire::DatabaseRoute* route) {
+                const Readable& readable, wire::DatabaseRoute* route) {
   for (const fitness::JudgedCopy& copy : shard.copies) {
     const auto position = static_cast<std::uint64_t>(copy.node - census.nodes.data());
     AddPosition(position, &route->owners);
     if (!readable.owners.empty() && !std::ranges::contains(readable.owners, copy.id())) {
       AddPosition(position, &route->behind);
     }
-    const bool is_unknown = facts.restarted.contains(copy.id()) ||
-                            facts.unchecked.contains(copy.id()) || copy.node->awaits_queues ||
-                            copy.conditions.Has(fitness::Condition::kStarting);
-    if (readable.is_last_resort && is_unknown && shard.copies.size() > 1 &&
-        !copy.conditions.Has(fitness::Condition::kDown)) {
-      route->is_unsettled = true;
-    }
   }
+  // An owner that seems to be down may be starting too.
+  if (readable.is_last_resort && shard.copies.size() > 1) route->is_unsettled = true;
   std::erase_if(route->homes, [&](std::uint64_t position) {
     const NodeId id = census.nodes[position].node.id;
     return readable.owners.empty() ? shard.Find(id) == nullptr
@@ -165,7 +160,7 @@ JudgedReads JudgeReads(const fitness::Judge& judge, const ReadFacts& facts,
     AddToVerdicts(shard, readable.owners, facts, &judged.verdicts);
     // A shard without an owner has no points that any route could find.
     if (shard.copies.empty()) return;
-    AddToRoute(judge.census(), shard, readable, facts,
+    AddToRoute(judge.census(), shard, readable,
                &judged.databases.try_emplace(database.name, without_shards).first->second);
   });
   std::erase_if(judged.verdicts, [](const auto& each) { return each.second.behind.empty(); });

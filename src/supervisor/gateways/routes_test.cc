@@ -45,8 +45,9 @@ TEST_F(QueryRoutes, ADatabaseIsUnsettledOnlyWhileNoOwnerIsKnownToBeFit) {
   EXPECT_TRUE(Route({.restarted = {NodeId(1), NodeId(2)}}).is_unsettled);
   EXPECT_TRUE(Route({.unchecked = {NodeId(1), NodeId(2)}}).is_unsettled);
   Leave(1);
+  EXPECT_FALSE(Route().is_unsettled);
   Leave(2);
-  EXPECT_EQ(Route(), (wire::DatabaseRoute{{0, 1}, {0, 1}, {}}));
+  EXPECT_EQ(Route(), (wire::DatabaseRoute{{0, 1}, {0, 1}, {}, true}));
 }
 
 TEST_F(QueryRoutes, AStuckQueueKeepsReadsFromItsCopyUntilItIsEmpty) {
