@@ -21,7 +21,7 @@ from collections.abc import Iterator, Sequence
 
 import gateway_clients
 from compare_bench import machine
-from gateway_rig import START, Seconds, cpu_seconds, paired_ratio, time_in_turn
+from gateway_rig import START, Seconds, cpu_seconds, must, paired_ratio, time_in_turn
 from move_bench import verdict
 
 import data_node  # isort: skip
@@ -53,11 +53,10 @@ def start_nodes(stack: contextlib.ExitStack, bin_dir: str, builds: dict[str, str
         stack.callback(owner.gateway.kill)
     for node in (asker, *bare, *gated):
         stack.callback(node.kill)
-        cluster.ctl("add-data", node.start().tcp).check_returncode()
+        must(cluster, "add-data", node.start().tcp)
     for database, homes in owners.items():
         asker.query(f"CREATE DATABASE {database} WITH REPLICATION 2")
-        cluster.ctl("placement", "together", "-db", database, "-on",
-                    ",".join(node.tcp for node in homes)).check_returncode()
+        must(cluster, "placement", "together", "-db", database, "-on", ",".join(node.tcp for node in homes))
     pc.wait_for("the leader marks the disks", lambda: all(node.markers() for node in (*bare, *gated)), 60, 0.5)
     return asker, gated
 
@@ -135,7 +134,7 @@ def compare_tcp_ports(bin_dir: str, program: data_node.Program, rounds: int) -> 
                 report(f"{name}, {load}", goal, seconds)
             if name == "TLS":
                 read_rate(asker, gated, rounds)
-                crowd(asker, gated, max(1, rounds // 12))
+                crowd(asker, gated, max(1, rounds // 8))
 
 
 def prepare() -> data_node.Program:
@@ -151,7 +150,7 @@ def main() -> None:
              "cluster": gateway_clients.compare_shapes, "tcp": compare_tcp_ports}
     parser = argparse.ArgumentParser(prog="./dev bench gateway", description="Measures what gateways cost.")
     parser.add_argument("-bin", required=True, help=argparse.SUPPRESS)
-    parser.add_argument("-rounds", type=int, default=12, choices=range(2, 1000), metavar="N")
+    parser.add_argument("-rounds", type=int, default=8, choices=range(2, 1000), metavar="N")
     parser.add_argument("-only", choices=parts, nargs="+", default=parts)
     options = parser.parse_args()
     program = prepare()

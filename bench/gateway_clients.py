@@ -49,9 +49,8 @@ class Load:
 LOADS = (
     Load("tiny query", 1, 100, has_goal=True),
     Load("tiny query", 10, 200, has_goal=True),
-    Load("tiny query", 1000, 2000, 1 / 4),
+    Load("tiny query", 1000, 1000, 1 / 4),
     Load("write of 1 KB", 10, 200, 1 / 2, points=10),
-    Load("write of 1 KB", 1000, 2000, 1 / 4, points=10),
     Load("batch of 5,000 points", 10, 10, 1 / 2, points=BATCH, has_goal=True),
     Load("write of 24 MB", 1, 1, 1 / 4, points=24_000, line_bytes=1000),
 )
@@ -168,6 +167,7 @@ def cpu_queries(end: int) -> dict[str, tuple[str, int]]:
 def compare_shapes(bin_dir: str, program: data_node.Program, rounds: int) -> None:
     """One InfluxDB, and three hosts' servers behind HAProxy, with TLS and two replicas."""
     single_node.require()
+    rounds = max(2, rounds // 2)
     with (started_rig(bin_dir, program, 3, uses_tls=True) as rig,
           single_node.SingleNode(f"{rig.cluster.root}/single", "tsi1") as single):
         single.query(f"CREATE DATABASE {DATABASE}")

@@ -79,6 +79,11 @@ def cpu_seconds(processes: Iterable[Process], thread: str = "") -> float:
     return nanoseconds / 1e9
 
 
+def must(cluster: pc.Cluster, *words: str) -> None:
+    if (done := cluster.ctl(*words)).returncode != 0:
+        raise pc.ClusterError(f"influxd-ctl {' '.join(words)}: {done.stdout}{done.stderr}")
+
+
 def query_request(statement: str) -> bytes:
     return _head("GET", "/query?" + urllib.parse.urlencode({"db": DATABASE, "q": statement})) + b"\r\n"
 
@@ -194,14 +199,13 @@ def started_rig(bin_dir: str, program: data_node.Program, size: int, uses_tls: b
         for node in nodes:
             stack.callback(node.gateway.kill)
             stack.callback(node.kill)
-            cluster.ctl("add-data", node.start().tcp).check_returncode()
+            must(cluster, "add-data", node.start().tcp)
         homes, last = nodes[:2], nodes[-1]
         last.query(f"CREATE USER {USER[0]} WITH PASSWORD '{USER[1]}' WITH ALL PRIVILEGES")
         for node in nodes:
             node.credentials = USER
         last.query(f"CREATE DATABASE {DATABASE} WITH REPLICATION {len(homes)}")
-        cluster.ctl("placement", "together", "-db", DATABASE, "-on",
-                    ",".join(node.tcp for node in homes)).check_returncode()
+        must(cluster, "placement", "together", "-db", DATABASE, "-on", ",".join(node.tcp for node in homes))
         last.write(DATABASE, data_node.points(100, START, measurement="small"), consistency="all")
         rig = Rig(stack, cluster, nodes, files, ssl.create_default_context(cafile=files[0]) if files else None)
 
