@@ -262,9 +262,24 @@ class Restarts(Project):
                 self.follow_the_manuals_upgrade()
             self.serve_without_the_servers()
             self.survive_a_power_cut_and_a_crash_of_the_gateway()
+            self.stop_during_a_request()
             self.compose("down")
             self.up()
             self.assertEqual([self.first.count(), self.second.count()], [self.written] * 2)
+
+    def stop_during_a_request(self):
+        """The gateway outlives its node, and so can still respond."""
+        def ends():
+            return self.log("data-2").count("Server shutdown completed")
+        before, body = ends(), b"q=SHOW+DATABASES"
+        with contextlib.closing(pc.connect(self.address("data-2") + ":8086", 10)) as link:
+            link.request("POST", "/query", headers=self.first.headers | kit.FORM | {"Content-Length": len(body)})
+            with subprocess.Popen([*self.engine.command, "stop", container("data-2")]):
+                pc.wait_for("the node ends", lambda: ends() > before)
+                time.sleep(2)
+                link.send(body)
+                self.assertIn(b"the data node takes no connection", link.getresponse().read())
+        self.assertEqual(self.inspect("data-2")["State"]["ExitCode"], 0)
 
     def serve_without_the_servers(self):
         """The nodes keep their clients, but one that returns gets none."""
