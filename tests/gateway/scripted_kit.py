@@ -98,28 +98,38 @@ class GatewayCase(unittest.TestCase):
         self.meta.fields, self.meta.damaged = {}, []
         threading.Thread(target=self.meta.serve_forever, args=(0.02,)).start()
         self.addCleanup(self.meta.shutdown)
-        servers = [f"127.0.0.1:{port}" for port in (pc.free_port(), self.meta.server_port)]
+        self.absent_server_port = pc.free_port()
+        servers = [f"127.0.0.1:{port}" for port in (self.absent_server_port, self.meta.server_port)]
         (self.root / "client.json").write_text(json.dumps({"MetaServers": servers}))
-        self.config, pem = self.root / "influxdb.conf", self.root / "node.pem"
+        self.config, self.pem = self.root / "influxdb.conf", self.root / "node.pem"
         self.config.write_text(f'hostname = "data1"\nbind-address = ":{self.node_port}"\n[Meta]\ndir = "{self.root}"\n'
-                               f'meta-auth-enabled = true\n[coordinator]\nhttps-certificate = "{pem}"\n'
+                               f'meta-auth-enabled = true\n[coordinator]\nhttps-certificate = "{self.pem}"\n'
                                + self.more_config)
         if self.uses_tls:
-            subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                            "-subj", "/CN=data1", "-out", pem, "-keyout", pem], check=True, capture_output=True)
-            self.as_node = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-            self.as_caller = ssl.create_default_context(cafile=pem)
-            self.as_node.load_cert_chain(pem)
-            for context in (self.as_node, self.as_caller):
-                context.options &= ~ssl.OP_IGNORE_UNEXPECTED_EOF
+            self.renew_certificate()
+        self.start_gateway()
+        self.start_node()
+
+    def renew_certificate(self):
+        """From now on, the test's callers trust only the new one."""
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                        "-subj", "/CN=data1", "-addext", "subjectAltName=DNS:data1,IP:127.0.0.1",
+                        "-out", self.pem, "-keyout", self.pem], check=True, capture_output=True)
+        self.as_node = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.as_caller = ssl.create_default_context(cafile=self.pem)
+        self.as_node.load_cert_chain(self.pem)
+        for context in (self.as_node, self.as_caller):
+            context.options &= ~ssl.OP_IGNORE_UNEXPECTED_EOF
+
+    def start_gateway(self, *flags, **environment):
         self.gateway = self.enterContext(subprocess.Popen(
-            [PROGRAM, "run", "-config", self.config, "-listen", f"127.0.0.1:{self.port}", "-metrics", self.metrics],
+            [PROGRAM, "run", "-config", self.config, "-listen", f"127.0.0.1:{self.port}", "-metrics", self.metrics,
+             *flags],
             stderr=self.enterContext((self.root / "log").open("w")),
             env={"INFLUXDB_COORDINATOR_HTTPS_ENABLED": str(self.uses_tls),
                  "INFLUXD_GATEWAY_REFUSAL_SOCKET": str(self.root / "refusal"),
-                 "INFLUXDB_META_META_INTERNAL_SHARED_SECRET": "the secret"}))
+                 "INFLUXDB_META_META_INTERNAL_SHARED_SECRET": "the secret", **environment}))
         self.addCleanup(self.stop_gateway)
-        self.start_node()
 
     def stop_gateway(self):
         if self.gateway.returncode is None:
