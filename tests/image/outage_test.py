@@ -167,7 +167,7 @@ class Outage(kit.SiteTest):
         checks_seconds = 10
         time.sleep(checks_seconds)
         journal = self.hosts["db1"].shell(f"journalctl --sync; journalctl --unit 'influx*' --since @{since}")
-        self.assertRegex(journal, r"(?s)SHOW.USERS[^\n]*\b200\b.*SHOW.USERS[^\n]*\b401\b")
+        self.assertRegex(journal, r'(?s)"SHOW USERS" status=200 .*"SHOW USERS" status=401 ')
         self.assertNotRegex(journal, "/ping|/ready")
         # If HAProxy gets no CPU in time to reset a check's connection, the node sees that connection.
         self.assertLess(journal.count("TLS handshake"), checks_seconds / 2, journal)
