@@ -307,7 +307,7 @@ class Restarts(Project):
         self.in_node("data-2", ": >/var/lib/influxdb/meta/client.json")
         self.engine.call("restart", container("data-2"), container("setup"))
         self.wait_served_by("data-2")
-        self.in_node("data-2", "test -w .")  # A repaired index needs that.
+        self.in_node("data-2", "test -w /proc/1/cwd")  # A repaired index needs that.
         keeper = int(self.in_node("data-2", KILL_GATEWAY))
         self.in_node("data-2", ": <>/dev/tcp/127.0.0.2/8086 && ! : <>/dev/tcp/127.0.0.1/8086")
         for port in (8086, 8088):

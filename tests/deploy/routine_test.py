@@ -114,7 +114,8 @@ class Routine(release.Case):
     def break_a_gateway(self):
         """It stops, and cannot start again. Its node runs on, but nothing reaches it."""
         self.kubectl("set", "image", "pod/db-data-2", "gateway=" + images.WITHOUT_SHELL)
-        self.kubectl("exec", "db-data-2", "-c", "gateway", "--", "bash", "-c", "kill 1")
+        with contextlib.suppress(kit.pc.ClusterError):   # The command can end with its container.
+            self.kubectl("exec", "db-data-2", "-c", "gateway", "--", "bash", "-c", "kill 1")
         self.until("the pod is out", lambda: self.cluster.ready("db-data") == ["db-data-0", "db-data-1"])
         self.kubectl("exec", "db-data-2", "-c", "data", "--", "bash", "-c", ": <>/dev/tcp/127.0.0.2/8086")
         for port in (8086, 8088):
