@@ -247,6 +247,10 @@ void Channel::IssueNoTickets() {
   if (tls_) tls_->IssueNoTickets();
 }
 
+void Channel::ReadAhead() {
+  if (tls_) tls_->ReadAhead();
+}
+
 bool Channel::LeaveTlsForPlainHttp() {
   if (!tls_ || !tls_->was_plain_http()) return false;
   tls_.reset();

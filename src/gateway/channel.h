@@ -67,6 +67,8 @@ class Channel {
   void WaitForBytes();
   /// For an accepted socket whose caller resumes no TLS session. Call it before Open().
   void IssueNoTickets();
+  /// See tls::Session::ReadAhead().
+  void ReadAhead();
   /// After kFailed: if the caller has sent plain HTTP, this ends TLS, so that it can be told.
   [[nodiscard]] bool LeaveTlsForPlainHttp();
 

@@ -118,6 +118,16 @@ void Session::LimitToVersion12() { SSL_set_max_proto_version(ssl_.get(), TLS1_2_
 
 void Session::IssueNoTickets() { SSL_set_num_tickets(ssl_.get(), 0); }
 
+void Session::ReadAhead() {
+  reads_ahead_ = true;
+  SSL_set_read_ahead(ssl_.get(), 1);
+  SSL_set_default_read_buffer_len(ssl_.get(), 4 * kRecordBytesMax);
+}
+
+bool Session::HasRecordsAhead() const {
+  return reads_ahead_ && !pipe_->is_drained && SSL_has_pending(ssl_.get()) != 0;
+}
+
 Ticket Session::NewTicket() const {
   const SSL_SESSION* session = SSL_get_session(ssl_.get());
   if (session == nullptr || !SSL_is_init_finished(ssl_.get()) || SSL_session_reused(ssl_.get()) ||
@@ -193,12 +203,14 @@ IoOutcome Session::Read(std::span<char> into) {
     std::size_t moved = 0;
     const int returned = SSL_read_ex(ssl_.get(), into.data() + total, into.size() - total, &moved);
     const IoOutcome got = ReadOutcome(returned, moved);
+    // A record can carry nothing for us.
+    if (got.kind == IoOutcome::Kind::kWouldBlock && HasRecordsAhead()) continue;
     // An end or a failure is met again by the next call.
     if (got.kind != IoOutcome::Kind::kMoved) {
       return total > 0 ? IoOutcome{IoOutcome::Kind::kMoved, total} : got;
     }
     total += moved;
-    if (into.size() - total < kRecordBytesMax) break;
+    if (into.size() - total < kRecordBytesMax || (reads_ahead_ && !HasRecordsAhead())) break;
   }
   return {IoOutcome::Kind::kMoved, total};
 }
@@ -215,7 +227,7 @@ IoOutcome Session::Write(std::span<const std::string_view> from) {
 }
 
 bool Session::HasPending() const {
-  return SSL_pending(ssl_.get()) > 0 || is_broken_ ||
+  return SSL_pending(ssl_.get()) > 0 || HasRecordsAhead() || is_broken_ ||
          (SSL_get_shutdown(ssl_.get()) & SSL_RECEIVED_SHUTDOWN) != 0;
 }
 

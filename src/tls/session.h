@@ -36,6 +36,9 @@ class Session {
   void LimitToVersion12();
   /// For a server whose clients never resume a session, before its handshake.
   void IssueNoTickets();
+  /// Takes several records off the socket with one call. Call it before the handshake, and then
+  /// Read() until kWouldBlock before each wait for the socket.
+  void ReadAhead();
   /// Null if the server has sent no ticket, or this session has used one.
   [[nodiscard]] Ticket NewTicket() const;
 
@@ -89,6 +92,8 @@ class Session {
   [[nodiscard]] IoOutcome Outcome(int returned, std::size_t moved);
   /// The same for what reads: fails where the library must write first and can't.
   [[nodiscard]] IoOutcome ReadOutcome(int returned, std::size_t moved);
+  /// Whether bytes that were read ahead may hold a whole record.
+  [[nodiscard]] bool HasRecordsAhead() const;
   void DescribeFailure(int ssl_error);
 
   const std::unique_ptr<Pipe> pipe_;
@@ -96,6 +101,7 @@ class Session {
   std::size_t unfinished_write_ = 0;  ///< Bytes that the next Write() must begin with.
   bool is_broken_ = false;            ///< A fatal error: nothing more may be said.
   bool said_close_ = false;
+  bool reads_ahead_ = false;
   bool was_plain_http_ = false;
   std::string failure_;
 };

@@ -110,7 +110,7 @@ struct DatabaseRoute {
   std::vector<std::uint64_t> owners{};  ///< They own at least one shard.
   std::vector<std::uint64_t> homes{};   ///< They own every shard, and are not behind.
   std::vector<std::uint64_t> behind{};  ///< They have an unfit copy, and another owner a fit one.
-  bool is_unsettled = false;  ///< The leader has yet to learn which returned owner lacks points.
+  bool is_unsettled = false;            ///< For some shard, no owner is known to have all points.
 
   friend auto operator<=>(const DatabaseRoute&, const DatabaseRoute&) = default;
 };

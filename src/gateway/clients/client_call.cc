@@ -21,6 +21,9 @@ constexpr std::chrono::seconds kOwnerPingTimeout{2};
 constexpr std::chrono::seconds kEarlyPingTimeout{2};
 constexpr std::chrono::seconds kLatePingTimeout{15};
 constexpr std::chrono::milliseconds kBetweenLooks{20};
+/// For a query whose own node lacks points, while no other node takes it.
+constexpr std::chrono::seconds kRoutingTimeout{10};
+constexpr std::chrono::milliseconds kBetweenRoutings{250};
 /// A query that fails later than this may have ended its node, and must not end the next one.
 constexpr std::chrono::seconds kRepetitionWindow{1};
 
@@ -138,34 +141,48 @@ Async<Checked> ClientCall::Authorize(Rights rights) {
 
 // Route.
 
-Async<ClientCall::Served> ClientCall::RouteQuery(const QueryPlan& plan) {
-  const std::uint64_t turn = port_.counters.forwarded;
-  Route route;
+Async<Route> ClientCall::AwaitRoute(const QueryPlan& plan) {
   for (;; co_await strand_.Pause(strand_.now() + kBetweenLooks)) {
     const RouteBoard::View view = port_.board.Look(strand_.now());
     routes_ = view.routes;
-    route = routes_ ? ChooseRoute(*routes_, port_.own_address, plan.databases, turn) : Route();
-    if (!view.must_wait && !(view.may_settle && route.is_unsettled)) break;
+    Route route;
+    if (routes_)
+      route = ChooseRoute(*routes_, port_.own_address, plan.databases, port_.counters.forwarded);
+    if (!view.must_wait && !(view.may_settle && route.is_unsettled)) co_return route;
   }
-  Checked checked;
-  if (!plan.may_forward && !route.lacking.empty()) {
-    checked = co_await Authorize({.reads = {route.lacking}});
-    if (!checked) co_return std::unexpected(checked.error());
-    co_return Refuse(ClientRefusal::kBehind, 503,
-                     "this node lacks points of database " + influxql::QuoteName(route.lacking) +
-                         ", and a request that does more than read cannot be forwarded; send it to "
-                         "another node, or repeat it later");
+}
+
+Async<ClientCall::Served> ClientCall::RouteQuery(const QueryPlan& plan) {
+  for (const Instant deadline = strand_.now() + kRoutingTimeout;;) {
+    Route route = co_await AwaitRoute(plan);
+    if (!plan.may_forward) route.others.clear();
+    Checked checked;
+    unreached_.clear();
+    for (const wire::RouteNode* node : route.others) {
+      checked = co_await CheckOwners(plan, node);
+      if (!checked) co_return std::unexpected(checked.error());
+      if (const std::optional<CallEnding> ending = co_await Forward(*node)) co_return *ending;
+      unreached_.push_back(node);
+    }
+    if (route.lacking.empty() || is_user_refused_ || (plan.may_forward && route.others.empty())) {
+      if (route.own != nullptr) checked = co_await CheckOwners(plan, route.own);
+      if (!checked) co_return std::unexpected(checked.error());
+      co_return co_await CopyToOwnNode();
+    }
+    if (!plan.may_forward || strand_.now() >= deadline) {
+      checked = co_await Authorize({.reads = {route.lacking}});
+      if (!checked) co_return std::unexpected(checked.error());
+      co_return Refuse(
+          ClientRefusal::kBehind, 503,
+          "this node lacks points of database " + influxql::QuoteName(route.lacking) +
+              (plan.may_forward ? ", and reaches no node that has them"
+                                : ", and a request that does more than read is not forwarded") +
+              "; send the request to another node, or repeat it later");
+    }
+    // The others may only be slow. If they have ended, the next routes let the own node answer.
+    const Instant next = strand_.now() + kBetweenRoutings;
+    while (strand_.now() < next) co_await strand_.Pause(next);
   }
-  if (!plan.may_forward) route.others.clear();
-  for (const wire::RouteNode* node : route.others) {
-    checked = co_await CheckOwners(plan, node);
-    if (!checked) co_return std::unexpected(checked.error());
-    if (const std::optional<CallEnding> ending = co_await Forward(*node)) co_return *ending;
-    unreached_.push_back(node);
-  }
-  if (route.own != nullptr) checked = co_await CheckOwners(plan, route.own);
-  if (!checked) co_return std::unexpected(checked.error());
-  co_return co_await CopyToOwnNode();
 }
 
 // A node asks the owners' TCP ports, which can be open while a firewall closes their client ports.
@@ -239,8 +256,9 @@ Async<std::optional<CallEnding>> ClientCall::Forward(const wire::RouteNode& node
   order.on_head = [&, accept = std::move(order.on_head)](http::MessageHead& response) {
     if (!IsFromDataNode(response)) foreign_status = response.status;
     // The own node decides who is refused, because the other may not know a new user yet.
-    return foreign_status == 0 && response.status != 401 && response.status != 403 &&
-           accept(response);
+    const bool refuses = response.status == 401 || response.status == 403;
+    is_user_refused_ = is_user_refused_ || refuses;
+    return foreign_status == 0 && !refuses && accept(response);
   };
   bool is_silent = false;
   order.is_alive = [&](bool has_answered) -> Async<bool> {

@@ -37,6 +37,7 @@ class ClientCall {
   /// Until the parser has the head, or the whole message.
   Async<Checked> Receive(bool needs_body, Instant deadline);
   Async<Checked> Authorize(Rights rights);
+  Async<Route> AwaitRoute(const QueryPlan& plan);
   Async<Served> RouteQuery(const QueryPlan& plan);
   /// Fails if `node` would have to ask owners of which the gateway reaches none.
   Async<Checked> CheckOwners(const QueryPlan& plan, const wire::RouteNode* node);
@@ -57,6 +58,7 @@ class ClientCall {
   http::MessageParser parser_{http::MessageParser::Kind::kRequest, kHeadBytesMax};
   ClientRequest request_;
   bool wants_keep_alive_ = false;
+  bool is_user_refused_ = false;  ///< By another node.
   std::shared_ptr<const wire::QueryRoutes> routes_;
   std::vector<const wire::RouteNode*> unreached_;  ///< Forwarding to them has failed.
 };

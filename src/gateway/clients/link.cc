@@ -9,11 +9,13 @@ namespace almanac::gateway {
 Link::Link(const LinkEnvironment& env, Strand& strand, UniqueFd socket,
            const tls::ServerContext* tls)
     : env_(env), channel_(env.loop, std::move(socket), tls, [this] { Notice(); }) {
+  channel_.ReadAhead();
   HandTo(&strand);
 }
 
 Link::Link(const LinkEnvironment& env, Strand& strand, const NodeEndpoint& node)
     : env_(env), channel_(env.loop, node, [this] { Notice(); }) {
+  channel_.ReadAhead();
   HandTo(&strand);
 }
 

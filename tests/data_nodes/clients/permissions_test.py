@@ -23,17 +23,20 @@ LEAKS = [text.split() for text in (
     "SHOW SERIES EXACT CARDINALITY ON pay GROUP BY *", "SHOW TAG KEY CARDINALITY ON pay FROM /./",
     "SHOW FIELD KEY EXACT CARDINALITY ON pay", "SHOW SERIES CARDINALITY FROM PAY",
     "SHOW TAG VALUES CARDINALITY ON pay WITH KEY =~ /./")]
-PAY = ("pay..topsecret", '"pay"."rp"."topsecret"', "pay.rp././", "pay.././", 'own"pay"..topsecret', "pay. rp.\ntopsecret",
-       "pay.--\nrp.topsecret", "$pay..topsecret", 'pay.rp.$"pattern"')
+PAY = ("pay..topsecret", '"pay"."rp"."topsecret"', "pay.rp././", "pay.././", 'own"pay"..topsecret',
+       "pay. rp.\ntopsecret", "pay.--\nrp.topsecret", "$pay..topsecret", 'pay.rp.$"pattern"')
 #: The first ones are what Grafana, Chronograf and the shell send.
 HARMLESS = (
     "SHOW DATABASES", "SHOW RETENTION POLICIES ON \"own\"", "SHOW MEASUREMENTS WITH MEASUREMENT =~ /(?i)m/ LIMIT 100",
     'SHOW TAG KEYS FROM "rp"."m"', 'SHOW TAG VALUES FROM "own"."rp"."m" WITH KEY = "s" WHERE "s" =~ /^(1|2)$/',
-    'SHOW FIELD KEYS FROM "own"."rp"."m"', "SHOW SERIES LIMIT 1", "SHOW SERIES EXACT CARDINALITY", "SHOW CONTINUOUS QUERIES",
+    'SHOW FIELD KEYS FROM "own"."rp"."m"', "SHOW SERIES LIMIT 1", "SHOW SERIES EXACT CARDINALITY",
+    "SHOW CONTINUOUS QUERIES",
     'SELECT mean("v") / 2 FROM "m" WHERE time >= 1ms and time <= 2ms GROUP BY time(1µ) fill(null) tz(\'UTC\')',
     "SELECT v FROM m WHERE s = ';SHOW SERIES FROM pay..m'", "SELECT v FROM m WHERE s =~ /;SHOW QUERIES;'/",
-    "SELECT 1./v, v/2, (v)/2, v::float/2 FROM m WHERE s !~ /\\\\/\"/", 'SELECT /\'/, "a\\";--" FROM /"/, rp./--/ GROUP BY /\'/',
-    "SELECT count(/'/) FROM (SELECT * FROM m WHERE s = '\\'/*'), m", "SELECT v FROM m WHERE s = $text AND s =~ $pattern",
+    "SELECT 1./v, v/2, (v)/2, v::float/2 FROM m WHERE s !~ /\\\\/\"/",
+    'SELECT /\'/, "a\\";--" FROM /"/, rp./--/ GROUP BY /\'/',
+    "SELECT count(/'/) FROM (SELECT * FROM m WHERE s = '\\'/*'), m",
+    "SELECT v FROM m WHERE s = $text AND s =~ $pattern",
     "SELECT v /* ' */ / 2 FROM m -- \"\r", "SELECT v * 1.5from m", "SELECT * / 2 FROM m")
 BLANKS = (" ", " ", " ", "\t", "\n", "\r", " \r\n", " /* ' */ ", "/**/", " -- \"\n")
 PARAMETERS = json.dumps({"pay": {"identifier": "pay"}, "pattern": {"regex": "."}, "text": "a"})
@@ -79,7 +82,8 @@ class Permissions(unittest.TestCase):
 
     def mutate(self, text):
         at = self.random.randrange(len(text) + 1)
-        return text[:at] + self.random.choice(("", *"'\"/\\\0;$.\v\xa0-*(", "--", "/*")) + text[at + self.random.randrange(2):]
+        inserted = self.random.choice(("", *"'\"/\\\0;$.\v\xa0-*(", "--", "/*"))
+        return text[:at] + inserted + text[at + self.random.randrange(2):]
 
     def test_no_generated_text_leaks_and_each_harmless_one_passes(self):
         bare, seen = self.node.bypassed(), collections.Counter()
@@ -137,7 +141,8 @@ class Permissions(unittest.TestCase):
             ways = [(f"&u={name}&p={password}", kit.bearer("watcher")), ("", {"Authorization": f"Token {pair}"}),
                     ("&u=watcher", {"Authorization": "bAsic " + base64.b64encode(pair.encode()).decode()})]
             ways += [("", kit.bearer(name))] * (password == kit.PASSWORD)
-            return {self.send(self.node, f"/query?db=own&q=SHOW+{what}{more}", b"u=watcher&p=x", FORM | headers, None)[0]
+            body = b"u=watcher&p=x"
+            return {self.send(self.node, f"/query?db=own&q=SHOW+{what}{more}", body, FORM | headers, None)[0]
                     for what in ("QUERIES", "SERVERS") for more, headers in ways}
         self.assertEqual([statuses("root"), statuses("watcher"), statuses("team"), statuses("watcher", "wrong")],
                          [{200}, {200}, {403}, {401}])
@@ -157,7 +162,8 @@ class Permissions(unittest.TestCase):
             words = ("CREATE CONTINUOUS QUERY", f"q{number}", "ON own BEGIN SELECT", self.random.choice(fields), "INTO",
                      self.random.choice(targets), "FROM", self.random.choice(sources), "GROUP BY time(1h) END")
             text = "".join(word + self.random.choice(BLANKS[:7]) for word in words)
-            user, database = self.random.choice((TEAM, TEAM, TEAM, READER)), self.random.choice(("own", "own", "", "pay"))
+            user = self.random.choice((TEAM, TEAM, TEAM, READER))
+            database = self.random.choice(("own", "own", "", "pay"))
             status, answer = self.ask(self.node, text, user, database)
             seen[status] += 1
             if status != 200 or b"error" in answer:
@@ -174,7 +180,8 @@ class Permissions(unittest.TestCase):
         self.assertEqual(self.ask(self.node, "CREATE USER ann WITH PASSWORD 'hunter2'", None)[0], 200)
         self.assertEqual(self.send(self.node, "/query?u=mallory&p=hunter2&q=SHOW+USERS", b"", {})[0], 401)
         log = pc.wait_for("both are logged", lambda: (text := self.node.gateway.tail()).count("USERS") and text)
-        self.assertRegex(log, r'client=127.0.0.1:\d+ .*user=root .*db=own statement="CREATE USER ann \[REDACTED\]" status=200')
+        self.assertRegex(log, r'client=127.0.0.1:\d+ .*user=root .*db=own '
+                              r'statement="CREATE USER ann \[REDACTED\]" status=200')
         self.assertNotRegex(log, "hunter2|mallory")
 
 

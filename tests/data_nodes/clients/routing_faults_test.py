@@ -46,6 +46,19 @@ class Faults(kit.RoutingCase):
         mend()
         pc.wait_for("it forwards again", lambda: other.count(DATABASE) and self.forwarded(other) > before, 60, 0.2)
 
+    def test_a_node_that_is_behind_answers_only_when_no_fit_node_runs(self):
+        returned, whole, other = self.begin_routed(kit.NO_DELIVERY)
+        returned.kill()
+        whole.write(DATABASE, lines(range(POINTS, 800)))
+        pc.wait_for("the points are queued", whole.handoff_queues)
+        returned.start()
+        self.assertEqual(self.counts(returned), {800})
+        mend = self.drop_packets(whole.http, other.http)
+        with self.assertRaisesRegex(data_node.RequestError, "503: this node lacks points .* reaches no node"):
+            returned.count(DATABASE, timeout=60)
+        mend()
+        self.assertEqual(self.counts(returned), {800})
+
     def test_no_password_goes_to_a_node_whose_certificate_is_unknown(self):
         first, second, other = self.begin_routed()
         other.settings = dataclasses.replace(other.settings, http_tls=self_signed(other.root))
@@ -67,7 +80,8 @@ class Faults(kit.RoutingCase):
 
         def rows():
             flux = f'from(bucket: "{DATABASE}/rp") |> range(start: 2020-01-01)'
-            with other.send("POST", "/api/v2/query", flux.encode(), headers={"Content-Type": "application/vnd.flux"}) as sent:
+            headers = {"Content-Type": "application/vnd.flux"}
+            with other.send("POST", "/api/v2/query", flux.encode(), headers=headers) as sent:
                 return sent.getresponse().read().count(b",v,m")
         pc.wait_for("it is forwarded", lambda: rows() and self.forwarded(other), 30, 0.2)
         self.assertEqual(rows(), POINTS)
