@@ -90,7 +90,7 @@ void AddPosition(std::uint64_t position, std::vector<std::uint64_t>* sorted) {
 }
 
 void AddToRoute(const CensusReport& census, const fitness::JudgedShard& shard,
-                const Readable& readable, wire::DatabaseRoute* route) {
+                const Readable& readable, const ReadFacts& facts, wire::DatabaseRoute* route) {
   for (const fitness::JudgedCopy& copy : shard.copies) {
     const auto position = static_cast<std::uint64_t>(copy.node - census.nodes.data());
     AddPosition(position, &route->owners);
@@ -98,8 +98,12 @@ void AddToRoute(const CensusReport& census, const fitness::JudgedShard& shard,
       AddPosition(position, &route->behind);
     }
   }
-  // An owner that seems to be down may be starting too.
-  if (readable.is_last_resort && shard.copies.size() > 1) route->is_unsettled = true;
+  // An owner that seems to be down may be starting too. If the servers have started with the nodes,
+  // the leader has yet to learn of that.
+  const bool is_unsure =
+      readable.is_last_resort ||
+      std::ranges::any_of(readable.owners, [&](NodeId id) { return facts.inherited.contains(id); });
+  if (is_unsure && shard.copies.size() > 1) route->is_unsettled = true;
   std::erase_if(route->homes, [&](std::uint64_t position) {
     const NodeId id = census.nodes[position].node.id;
     return readable.owners.empty() ? shard.Find(id) == nullptr
@@ -160,7 +164,7 @@ JudgedReads JudgeReads(const fitness::Judge& judge, const ReadFacts& facts,
     AddToVerdicts(shard, readable.owners, facts, &judged.verdicts);
     // A shard without an owner has no points that any route could find.
     if (shard.copies.empty()) return;
-    AddToRoute(judge.census(), shard, readable,
+    AddToRoute(judge.census(), shard, readable, facts,
                &judged.databases.try_emplace(database.name, without_shards).first->second);
   });
   std::erase_if(judged.verdicts, [](const auto& each) { return each.second.behind.empty(); });

@@ -61,8 +61,10 @@ class UnownedWatch {
 /// What the leader knows beside the census.
 struct ReadFacts {
   std::set<NodeId> restarted{};  ///< They count as starting.
-  std::set<NodeId>
-      unchecked{};  ///< They may have missed writes, and are read only as a last resort.
+  /// They may have missed writes, and are read only as a last resort.
+  std::set<NodeId> unchecked{};
+  /// They count as fit on an earlier leader's word, while this one has yet to check them.
+  std::set<NodeId> inherited{};
   UnownedCopies unowned{};
   LeavingOwners leaving{};
 

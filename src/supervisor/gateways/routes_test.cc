@@ -44,6 +44,7 @@ TEST_F(QueryRoutes, ADatabaseIsUnsettledOnlyWhileNoOwnerIsKnownToBeFit) {
   EXPECT_FALSE(Route({.restarted = {NodeId(1)}}).is_unsettled);
   EXPECT_TRUE(Route({.restarted = {NodeId(1), NodeId(2)}}).is_unsettled);
   EXPECT_TRUE(Route({.unchecked = {NodeId(1), NodeId(2)}}).is_unsettled);
+  EXPECT_EQ(Route({.inherited = {NodeId(2)}}), (wire::DatabaseRoute{{0, 1}, {0, 1}, {}, true}));
   Leave(1);
   EXPECT_FALSE(Route().is_unsettled);
   Leave(2);

@@ -66,7 +66,10 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report) {
     const fitness::Conditions conditions = judge.OfNode(id);
     if (!IsFit(conditions, fitness::Purpose::kRead)) unfit.insert(id);
     if (node.activity) stuck.insert_range(node.activity->stuck);
-    if (absence == Certainty::kRuledOut) continue;
+    if (absence == Certainty::kRuledOut) {
+      if (!node.presence.is_checked) facts.inherited.insert(id);
+      continue;
+    }
     unfit.insert(id);
     (absence == Certainty::kUnknown ? facts.unchecked : facts.restarted).insert(id);
     // Such a restart changes the verdicts, but not their inputs before the next report.
