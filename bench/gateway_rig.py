@@ -30,7 +30,6 @@ USER = ("admin", "benchmark")
 #: The settings of deploy/haproxy.cfg that affect a request.
 HAPROXY_CONFIG = """global
   tune.bufsize 65536
-  maxconn 2000
 defaults
   mode http
   timeout connect 10s
