@@ -60,16 +60,16 @@ supervisor::Announced AnnouncedAt(const server::AnnouncementTable& table,
           .is_poll_refused = table.Find(server::RefusedPollMark(address).tcp_address).has_value()};
 }
 
-Result<std::uint64_t> SelectInto(const datanode::NodeObserver& nodes,
-                                 const datanode::HandoffProbe& probe, const model::Node& node,
-                                 const std::string& database, const std::string& statement,
-                                 const std::stop_token& stop) {
-  Result<std::uint64_t> written;
+Result<datanode::RowTimes> RunStatement(const datanode::NodeObserver& nodes,
+                                        const datanode::HandoffProbe& probe,
+                                        const model::Node& node, const std::string& database,
+                                        const std::string& statement, const std::stop_token& stop) {
+  Result<datanode::RowTimes> rows;
   for (const std::string& address : nodes.HttpAddressesOf({node.tcp_address, node.http_address})) {
-    written = probe.SelectInto(address, database, statement, stop);
-    if (written || written.error().code != ErrorCode::kUnavailable) break;
+    rows = probe.RunStatement(address, database, statement, stop);
+    if (rows || rows.error().code != ErrorCode::kUnavailable) break;
   }
-  return written;
+  return rows;
 }
 
 datanode::FileHistory HistoryAt(const store::Store& store, const std::string& address,
@@ -149,7 +149,8 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
            .is_dns_failing = env.is_dns_failing,
            .send_leader_hint =
                std::bind_front(&datanode::HttpDataNodeProbe::SendLeaderHint, &probe_),
-           .select_into = std::bind_front(SelectInto, std::cref(observer_), std::cref(handoff_)),
+           .run_statement =
+               std::bind_front(RunStatement, std::cref(observer_), std::cref(handoff_)),
            .stop = stop_.get_token()}),
       shards_({.store = env.store,
                .rpc = rpc_,

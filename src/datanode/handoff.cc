@@ -14,7 +14,6 @@
 #include "datanode/diagnosis.h"
 #include "datanode/node_statistics.h"
 #include "datanode/page_decoder.h"
-#include "datanode/query_response.h"
 #include "datanode/queue_positions.h"
 #include "http/url.h"
 
@@ -172,10 +171,10 @@ HandoffProbe::Page HandoffProbe::GetDebugVars(const std::string& address, bool u
   return {std::move(response), parser, WhyUnauthorized(access_, use_tls)};
 }
 
-Result<std::uint64_t> HandoffProbe::SelectInto(const std::string& http_address,
-                                               const std::string& database,
-                                               const std::string& statement,
-                                               const std::stop_token& stop) const {
+Result<RowTimes> HandoffProbe::RunStatement(const std::string& http_address,
+                                            const std::string& database,
+                                            const std::string& statement,
+                                            const std::stop_token& stop) const {
   if (const Status valid = CheckDataNodeAddress(http_address); !valid) {
     return std::unexpected(valid.error());
   }
@@ -185,7 +184,7 @@ Result<std::uint64_t> HandoffProbe::SelectInto(const std::string& http_address,
     request.method = "POST";
     request.url = UrlOnNode(http_address, use_tls, "/query");
     request.headers.Set("Content-Type", "application/x-www-form-urlencoded");
-    request.body = "db=" + http::Escape(database) + "&q=" + http::Escape(statement);
+    request.body = "epoch=ns&db=" + http::Escape(database) + "&q=" + http::Escape(statement);
     request.deadline = clock_.Now() + kStatementPatience;
     response = Get(std::move(request), use_tls, stop);
     if (!response && response.error().code != ErrorCode::kUnavailable) break;
@@ -196,7 +195,7 @@ Result<std::uint64_t> HandoffProbe::SelectInto(const std::string& http_address,
     }
     break;
   }
-  return response.and_then([](const auto& got) { return ParseWritten(got.status, got.body); });
+  return response.and_then([](const auto& got) { return ParseRowTimes(got.status, got.body); });
 }
 
 Result<http::ClientResponse> HandoffProbe::Get(http::ClientRequest request, bool use_tls,

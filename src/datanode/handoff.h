@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/strong_id.h"
+#include "datanode/query_response.h"
 #include "http/client/client.h"
 
 namespace almanac::datanode {
@@ -162,12 +163,12 @@ class HandoffProbe {
                                               const std::stop_token& stop,
                                               Duration patience = kStatisticsPatience) const;
 
-  /// Runs one SELECT INTO as the same user, and returns the number of points that it has written.
-  /// kDenied: the node wants other credentials. kRejected: the statement has failed.
-  [[nodiscard]] Result<std::uint64_t> SelectInto(const std::string& http_address,
-                                                 const std::string& database,
-                                                 const std::string& statement,
-                                                 const std::stop_token& stop) const;
+  /// Runs one statement as the same user. kDenied: the node wants other credentials.
+  /// ParseRowTimes() has the other errors.
+  [[nodiscard]] Result<RowTimes> RunStatement(const std::string& http_address,
+                                              const std::string& database,
+                                              const std::string& statement,
+                                              const std::stop_token& stop) const;
 
  private:
   struct Page;

@@ -9,26 +9,31 @@
 
 namespace almanac::datanode {
 
-Result<std::uint64_t> ParseWritten(int status, std::string_view body) {
+Result<RowTimes> ParseRowTimes(int status, std::string_view body) {
   constexpr std::size_t kErrorBytesMax = 300;
   const boost::json::object all = http::ParseJsonObject(body);
   const auto results = http::JsonObjects(all, "results");
   const std::string error =
       http::JsonText(results.empty() ? all : results.front(), "error").substr(0, kErrorBytesMax);
+  if (error.starts_with("error parsing query")) return Fail(ErrorCode::kInvalid, error);
   if (!error.empty()) {
     return Fail(status < 500 ? ErrorCode::kRejected : ErrorCode::kUnavailable, error);
   }
-  for (const boost::json::object& result : results) {
-    for (const boost::json::object& series : http::JsonObjects(result, "series")) {
+  if (results.empty()) {
+    return Fail(ErrorCode::kUnavailable,
+                "its response has no result (HTTP " + std::to_string(status) + ")");
+  }
+  RowTimes times;
+  for (const boost::json::object& series : http::JsonObjects(results.front(), "series")) {
+    const boost::json::value* rows = series.if_contains("values");
+    if (rows == nullptr || !rows->is_array()) continue;
+    for (const boost::json::value& row : rows->get_array()) {
       boost::system::error_code absent;
-      const boost::json::value rows = series;
-      const boost::json::value* count = rows.find_pointer("/values/0/1", absent);
-      if (count != nullptr && count->is_int64())
-        return static_cast<std::uint64_t>(count->get_int64());
+      const boost::json::value* time = row.find_pointer("/0", absent);
+      if (time != nullptr && time->is_int64()) times.insert(time->get_int64());
     }
   }
-  return Fail(ErrorCode::kUnavailable,
-              "its response has no count of points (HTTP " + std::to_string(status) + ")");
+  return times;
 }
 
 }  // namespace almanac::datanode

@@ -51,6 +51,8 @@ Statement::Kind StatementReader::ReadKind() {
   using enum Statement::Kind;
   if (next_.Is("select") || next_.Is("explain")) return kSelect;
   if (TakeIf("create")) return next_.Is("continuous") ? kCreateQuery : kOther;
+  if (next_.Is("delete")) return kDeleteSeries;
+  if (TakeIf("drop")) return next_.Is("series") ? kDeleteSeries : kOther;
   if (!TakeIf("show")) return kOther;
   if (next_.Is("queries") || next_.Is("servers")) return kShowCluster;
   if (next_.Is("series") || next_.Is("field")) return kShowKeys;

@@ -31,6 +31,7 @@ struct Statement {
     kCardinality,  ///< Each SHOW with that word.
     kShowCluster,  ///< SHOW QUERIES or SHOW SERVERS.
     kCreateQuery,
+    kDeleteSeries,  ///< DELETE or DROP SERIES.
     kOther,
   };
 

@@ -49,11 +49,11 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
       verdicts_(effects.store, terms_, census_, effects.clock),
       observer_(effects.store, terms_, census_, effects.background, effects.clock),
       first_report_(effects.background, effects.clock) {
-  if (!effects.select_into) return;
+  if (!effects.run_statement) return;
   gaps_.emplace(gaps::GapEnvironment{
       job_store_, effects.clock, effects.random, effects.copies,
       [this] { return census_.report(); }, std::bind_front(&Census::AbsenceSince, &census_),
-      std::bind_front(&DeleteWatch::FindDeleting, &deletes_), effects.select_into,
+      std::bind_front(&DeleteWatch::FindDeleting, &deletes_), effects.run_statement,
       config.auto_repair != false && WatchesActivity(config), config.auto_recompute});
 }
 

@@ -51,8 +51,9 @@ struct SupervisorEffects {
   std::function<std::map<NodeId, Duration>()> find_wrong_clocks = nullptr;
   DnsCheck is_dns_failing = nullptr;
   SendLeaderHint send_leader_hint = nullptr;
-  gaps::SelectInto select_into = nullptr;  ///< Without it, no gap is recorded or closed.
-  std::stop_token stop{};                  ///< Interrupts the calls to data nodes.
+  /// Without it, no gap is recorded or closed.
+  gaps::StatementRunner run_statement = nullptr;
+  std::stop_token stop{};  ///< Interrupts the calls to data nodes.
 };
 
 /// Thread-safe.

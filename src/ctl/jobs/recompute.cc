@@ -72,7 +72,7 @@ CommandResult FailForLeftOut(const Gaps& gaps) {
   const bool can_force =
       std::ranges::any_of(gaps, [](const auto& gap) { return http::JsonFlag(gap, "needs-force"); });
   return NewError({false,
-                   "did not recompute " + FormatCount(count, "range") + ", for the listed reasons",
+                   "cannot recompute " + FormatCount(count, "range") + ", for the listed reasons",
                    can_force ? "if no source points or results of that time were deleted, repeat "
                                "the command with -force"
                              : ""});
@@ -215,7 +215,7 @@ CommandResult RunRecompute(JobClient& client, const CommandFlags& flags, const A
     invocation.out() << (flags.dry_run ? "Dry run: nothing was changed"
                                        : "Accepted " + FormatCount(gaps.size(), "gap"))
                      << "\n";
-    return {};
+    return own.accept ? CommandResult() : FailForLeftOut(gaps);
   }
   if (const auto count = static_cast<std::uint64_t>(std::ranges::count_if(gaps, IsPendingGap));
       count > 0) {

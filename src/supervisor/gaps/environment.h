@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "datanode/query_response.h"
 #include "model/conditions/gaps.h"
 #include "store/leader_term.h"
 #include "supervisor/census/census.h"
@@ -23,10 +24,10 @@
 
 namespace almanac::supervisor::gaps {
 
-/// As datanode::HandoffProbe::SelectInto().
-using SelectInto =
-    std::function<Result<std::uint64_t>(const model::Node&, const std::string& database,
-                                        const std::string& statement, const std::stop_token&)>;
+/// As datanode::HandoffProbe::RunStatement().
+using StatementRunner =
+    std::function<Result<datanode::RowTimes>(const model::Node&, const std::string& database,
+                                             const std::string& statement, const std::stop_token&)>;
 
 /// The referenced objects must outlive the components.
 struct GapEnvironment {
@@ -38,7 +39,7 @@ struct GapEnvironment {
   std::function<std::shared_ptr<const CensusReport>()> report;
   std::function<Certainty(const DataNodeReport&)> absence_since;
   std::function<std::set<std::string>(Instant)> find_deleting;
-  SelectInto select_into;
+  StatementRunner run_statement;
   bool fills = true;
   bool recomputes = true;
 

@@ -10,6 +10,7 @@
 
 #include "datanode/throttle.h"
 #include "model/lease.h"
+#include "supervisor/gaps/failed_runs.h"
 #include "supervisor/gaps/repair_guard.h"
 #include "supervisor/gaps/result_gaps.h"
 #include "supervisor/gaps/sources.h"
@@ -35,6 +36,33 @@ struct Attempts {
   std::map<std::uint64_t, OfGap> by_gap;
 };
 
+FailedRuns::Finding FindingOf(const Result<datanode::RowTimes>& rows) {
+  using enum FailedRuns::Finding;
+  if (rows) return kSound;
+  if (rows.error().code == ErrorCode::kInvalid) return kUnparsed;
+  return rows.error().code == ErrorCode::kRejected ? kFails : kSound;
+}
+
+/// Finds the failing queries among those that the leader may not run, as far as a node's plan
+/// shows.
+void ExamineSuspects(const GapEnvironment& env, store::LeaderTerm& term, const ResultFacts& facts) {
+  const auto failed = term.Keep<FailedRuns>();
+  const model::Lease* lease =
+      FindLease(*facts.cluster.private_state().leases, model::kContinuousQuerier);
+  const auto report = env.ReportOf(term);
+  const DataNodeReport* holder = lease != nullptr && report ? report->Find(lease->owner) : nullptr;
+  if (holder == nullptr || holder->state == DataNodeState::kDown) return;
+  for (const ResultGap& gap : model::GapsOf(facts.cluster).results) {
+    const RerunQuery* query = facts.queries.Find(gap.database, gap.query);
+    if (gap.stage <= Stage::kPending || query == nullptr || !failed->IsSuspect(*query)) continue;
+    const std::string statement = query->Explanation();
+    if (statement.empty()) continue;
+    const auto rows = env.run_statement(holder->node, gap.database, statement, term.stop());
+    if (!rows && rows.error().code == ErrorCode::kUnavailable) return;
+    failed->Note(*query, FindingOf(rows));
+  }
+}
+
 class Turn {
  public:
   Turn(const GapEnvironment& env, store::LeaderTerm& term, const ResultFacts& facts,
@@ -46,15 +74,15 @@ class Turn {
         gap_(gap),
         attempts_(attempts),
         query_(*facts.queries.Find(gap.database, gap.query)),
-        bars_(FindBars(facts.cluster, query_, gap, facts.now)),
-        next_(NextWindowOf(gap, query_, bars_)) {}
+        next_(RestOf(gap).from) {}
 
   model::NoteGaps Run() {
     const std::string unseen = WhyDeletesAreUnseen(facts_.cluster);
     if (!unseen.empty() && !gap_.is_forced)
       return Wait(Stage::kBlocked, unseen, /*needs_force=*/true);
     if (!env_.recomputes && gap_.order == 0) return Wait(Stage::kBlocked, "auto-recompute is off");
-    if (!Divide(RestOf(gap_), bars_).barred.empty()) return {};  // The next review divides it.
+    if (!Divide(RestOf(gap_), FindBars(facts_.cluster, query_, gap_, facts_.now)).barred.empty())
+      return {};  // The next review divides it.
     const model::Lease* lease =
         FindLease(*facts_.cluster.private_state().leases, model::kContinuousQuerier);
     const auto node = FindFitNode(judge_, query_, {next_, gap_.until},
@@ -93,14 +121,12 @@ class Turn {
     for (const Instant end = env_.clock.Now() + kRecomputeTurn;
          next_ < gap_.until && env_.clock.Now() < end;) {
       if (HasAnyNodeLeft() || (guard_ && !guard_->WhyStop().empty())) break;
-      const Range window = query_.schedule.WindowFrom(next_);
+      const Schedule::Step step = query_.schedule.StepFrom(next_);
       const Instant began = env_.clock.Now();
-      const Range cut{next_, std::min(window.until, gap_.until)};
-      const auto written =
-          env_.select_into(node, gap_.database, query_.Statement(cut), term_.stop());
+      const Status written = RunWindow(node, {next_, std::min(step.window.until, gap_.until)});
       if (!written && next_ == first) return Fail(node, written.error());
       if (!written || HasAnyNodeLeft()) break;
-      next_ = query_.schedule.WindowFrom(window.from + 1).from;
+      next_ = step.next;
       // The node spends at most half of its time on what no operator has asked for.
       const Duration pause = gap_.order == 0 ? env_.clock.Now() - began : Duration();
       if (!datanode::PauseUnlessStopped(env_.clock, std::min<Duration>(pause, end - began),
@@ -110,7 +136,30 @@ class Turn {
     }
     if (next_ == first) return {};
     attempts_.failures = 0;
+    if (next_ >= gap_.until) term_.Keep<FailedRuns>()->Note(query_, FailedRuns::Finding::kSound);
     return AfterWindows({facts_.cluster, facts_.queries, env_.now()}, query_, gap_, next_);
+  }
+
+  Status RunWindow(const model::Node& node, Range window) {
+    // A statement that starts or ends inside one of the node's intervals would store a part of it.
+    if (const std::string statement = query_.BoundsStatement(window); !statement.empty()) {
+      const auto bounds = env_.run_statement(node, gap_.database, statement, term_.stop());
+      if (!bounds) return std::unexpected(bounds.error());
+      if (!bounds->empty() && !(bounds->contains(window.from) && bounds->contains(window.until))) {
+        return almanac::Fail(ErrorCode::kCorrupt,
+                             "the node and the leader have different rules for its time zone; "
+                             "update tzdata on their hosts, and restart them");
+      }
+    }
+    const auto rows =
+        env_.run_statement(node, gap_.database, query_.Statement(window), term_.stop());
+    if (!rows) {
+      if (const auto finding = FindingOf(rows); finding != FailedRuns::Finding::kSound)
+        term_.Keep<FailedRuns>()->Note(query_, finding);
+      return std::unexpected(rows.error());
+    }
+    if (rows->empty()) return almanac::Fail(ErrorCode::kUnavailable, "it has counted no points");
+    return {};
   }
 
   model::NoteGaps Fail(const model::Node& node, const Error& error) {
@@ -128,7 +177,6 @@ class Turn {
   const ResultGap& gap_;
   Attempts::OfGap& attempts_;
   const RerunQuery& query_;
-  const std::vector<Bar> bars_;
   UnixNanos next_;
   std::optional<RepairGuard> guard_;
 };
@@ -146,6 +194,7 @@ bool RecomputeGaps(const GapEnvironment& env, store::LeaderTerm& term, CatalogCa
   const ResultFacts reviewed{*first, catalog.Of(*first), env.now()};
   if (model::NoteGaps changes = ReviewResults(reviewed); !changes.empty())
     return env.Commit(std::move(changes));
+  ExamineSuspects(env, term, reviewed);
   const std::set<std::uint64_t> followers = FindFollowers(reviewed);
   bool has_run = false;
   for (const ResultGap& gap : all) {

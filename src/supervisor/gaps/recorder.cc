@@ -77,7 +77,7 @@ void Recorder::AddQueries(const model::Cluster& cluster, TermState& state,
 
 // The statistics name neither the query nor the time of a failed run.
 void Recorder::AddFailedRuns(const model::Cluster& cluster, const CensusReport& report,
-                             TermState& state, model::NoteGaps* changes) const {
+                             FailedRuns& failed, TermState& state, model::NoteGaps* changes) {
   const model::Lease* lease = QuerierLease(cluster);
   for (const DataNodeReport& node : report.nodes) {
     const NodeId id = node.node.id;
@@ -90,10 +90,11 @@ void Recorder::AddFailedRuns(const model::Cluster& cluster, const CensusReport& 
     UnixNanos& known_until =
         state.runs_known_until.try_emplace(id, read_at - 3 * kExposureDelay).first->second;
     if (node.reading.value->failed_runs > times.failed_runs) {
+      changes->results.append_range(
+          failed.GapsFor({cluster, catalog_.Of(cluster), env_.now()},
+                         {std::max(known_until, times.started), node.reading.received.unix_nanos},
+                         node.reading.value->failed_runs - times.failed_runs));
       times.failed_runs = node.reading.value->failed_runs;
-      changes->results.push_back({.from = std::max(known_until, times.started),
-                                  .until = node.reading.received.unix_nanos,
-                                  .opened_at = env_.now()});
       changes->nodes.push_back(std::move(times));
       known_until = read_at - kExposureDelay;
     }
@@ -163,7 +164,7 @@ void Recorder::Update(store::LeaderTerm* term) {
   }
   ReviewCopyGaps(*cluster, *report, state.queues, &changes);
   AddQueries(*cluster, state, &changes);
-  AddFailedRuns(*cluster, *report, state, &changes);
+  AddFailedRuns(*cluster, *report, *term->Keep<FailedRuns>(), state, &changes);
   AddExposure(*cluster, *report, review.shaken, state, &changes);
   if (!env_.Commit(std::move(changes))) return;
   desk->NoteRecorded(accounts);

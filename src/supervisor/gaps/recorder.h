@@ -9,6 +9,7 @@
 #include <map>
 
 #include "supervisor/gaps/environment.h"
+#include "supervisor/gaps/failed_runs.h"
 #include "supervisor/gaps/node_times.h"
 
 namespace almanac::supervisor::gaps {
@@ -26,8 +27,8 @@ class Recorder {
   struct TermState;
 
   void AddQueries(const model::Cluster& cluster, TermState& state, model::NoteGaps* changes) const;
-  void AddFailedRuns(const model::Cluster& cluster, const CensusReport& report, TermState& state,
-                     model::NoteGaps* changes) const;
+  void AddFailedRuns(const model::Cluster& cluster, const CensusReport& report, FailedRuns& failed,
+                     TermState& state, model::NoteGaps* changes);
   void AddExposure(const model::Cluster& cluster, const CensusReport& report,
                    const std::set<NodeId>& shaken, TermState& state, model::NoteGaps* changes);
 

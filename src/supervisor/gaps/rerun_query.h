@@ -18,7 +18,7 @@
 #include <tuple>
 #include <vector>
 
-#include "influxql/statements.h"
+#include "influxql/stored_select.h"
 #include "model/cluster.h"
 #include "model/queries/query_reach.h"
 #include "supervisor/gaps/schedule.h"
@@ -33,18 +33,18 @@ struct RerunQuery {
   /// Their policies are resolved. For a text that cannot be read, they are whole policies.
   std::vector<influxql::Measurement> sources{};
   std::vector<influxql::Measurement> targets{};
-  std::string refusal{};  ///< Why it is never run again; empty if it can be.
-  std::string head{};     ///< The statement before its time condition, and after it.
-  std::string tail{};
+  /// Its refusal also covers the zone, and what other queries write.
+  influxql::StoredSelect select{};
 
-  [[nodiscard]] std::string Statement(Range window) const {
-    return head + TimeCondition(window) + tail;
-  }
+  [[nodiscard]] std::string Statement(Range window) const;
+  /// A statement that writes nothing, and fails if a node cannot parse or plan the query. Empty if
+  /// its text cannot be read.
+  [[nodiscard]] std::string Explanation() const;
+  /// A statement whose rows show the bounds of a node's intervals around the window. Empty if they
+  /// cannot depend on the rules of a zone.
+  [[nodiscard]] std::string BoundsStatement(Range window) const;
   /// Those of its sources and its target.
   [[nodiscard]] std::set<std::string> Databases() const;
-
- private:
-  [[nodiscard]] static std::string TimeCondition(Range window);
 };
 
 /// `text` must have an interval (model::QueryReach::interval).
@@ -68,10 +68,17 @@ class QueryCatalog {
   }
 
  private:
+  /// The positions in `queries_`, by database, policy and measurement.
+  using Index = std::multimap<std::tuple<std::string, std::string, std::string>, std::size_t>;
+
+  /// The queries whose entries may be among the targets of `query`.
+  [[nodiscard]] std::set<const RerunQuery*> FindTargets(const RerunQuery& query,
+                                                        const Index& index) const;
+  [[nodiscard]] std::string FindConflict(const RerunQuery& query, const Index& by_target) const;
+
   Digest digest_;
   std::vector<RerunQuery> queries_;  ///< By database and name.
-  /// The positions in `queries_`, by database, policy and measurement.
-  std::multimap<std::tuple<std::string, std::string, std::string>, std::size_t> by_source_;
+  Index by_source_;
 };
 
 }  // namespace almanac::supervisor::gaps

@@ -50,29 +50,59 @@ TEST(RerunStatement, KeepsEverythingButTheTimeCondition) {
 }
 
 TEST(RerunStatement, IsRefusedIfItCouldDoHarm) {
-  EXPECT_THAT(Where("time > 5 OR a = 'x'").refusal, HasSubstr("beside an OR"));
-  EXPECT_THAT(Where("a = 'x' OR (b = 'y' AND time > 5)").refusal, HasSubstr("beside an OR"));
-  EXPECT_THAT(Where("5 < time").refusal, HasSubstr("does not begin"));
-  EXPECT_THAT(Where("abs(v) > 1").refusal, HasSubstr("calls a function"));
+  EXPECT_THAT(Where("time > 5 OR a = 'x'").select.refusal, HasSubstr("beside an OR"));
+  EXPECT_THAT(Where("a = 'x' OR (b = 'y' AND time > 5)").select.refusal, HasSubstr("beside an OR"));
+  EXPECT_THAT(Where("5 < time").select.refusal, HasSubstr("does not begin"));
+  EXPECT_THAT(Where("abs(v) > 1").select.refusal, HasSubstr("calls a function"));
   for (const char* condition :
-       {"a = 1; DROP DATABASE db", "a = 1 -- x", "a = $b", "a = 'x", "a = 1) OR (1", "() AND"}) {
-    EXPECT_THAT(Where(condition).refusal, HasSubstr("not in a form")) << condition;
+       {"a = 1; DROP DATABASE db", "a = 1 -- x", "a = $b", "a = 'x", "a = 1) OR (1", "() AND",
+        "time > 5 INTO x", "time > now(1)", "time >", "time > = 5", "time > 5x"}) {
+    EXPECT_THAT(Where(condition).select.refusal, HasSubstr("not in a form")) << condition;
   }
-  EXPECT_THAT(Where(std::string(500, '(') + "a" + std::string(500, ')')).refusal,
+  EXPECT_THAT(Where(std::string(500, '(') + "a" + std::string(500, ')')).select.refusal,
               HasSubstr("not in a form"));
   for (const std::string name : {"top", "bottom", "sample"}) {
-    EXPECT_THAT(Parsed("SELECT " + name + "(v, 2) INTO t FROM m GROUP BY time(1m)").refusal,
+    EXPECT_THAT(Parsed("SELECT " + name + "(v, 2) INTO t FROM m GROUP BY time(1m)").select.refusal,
                 HasSubstr(name));
   }
   EXPECT_THAT(
       Parsed("SELECT sum(v) INTO t FROM (SELECT v FROM m WHERE time > now()) GROUP BY time(1m)")
-          .refusal,
+          .select.refusal,
       HasSubstr("now()"));
-  EXPECT_THAT(Parsed("SELECT sum(v) INTO t FROM m GROUP BY time(1m) TZ('Mars/Olympus')").refusal,
-              HasSubstr("zone"));
-  EXPECT_THAT(Parsed("SELECT sum(v) INTO t FROM m GROUP BY time(1m, now())").refusal,
+  EXPECT_THAT(
+      Parsed("SELECT sum(v) INTO t FROM m GROUP BY time(1m) TZ('Mars/Olympus')").select.refusal,
+      HasSubstr("zone"));
+  EXPECT_THAT(Parsed("SELECT sum(v) INTO t FROM m GROUP BY time(1m, now())").select.refusal,
               HasSubstr("offset"));
-  EXPECT_THAT(Parsed("SELECT sum(v) FROM m GROUP BY time(1m)").refusal, HasSubstr("not in a form"));
+  EXPECT_THAT(Parsed("SELECT sum(v) FROM m GROUP BY time(1m)").select.refusal,
+              HasSubstr("not in a form"));
+}
+
+TEST(RerunStatement, IsRefusedIfItsRowsDependOnTheRangeOfARun) {
+  const auto refusal = [](const std::string& fields, const std::string& from,
+                          const std::string& end = "", const std::string& resample = "") {
+    return Parsed("SELECT " + fields + " INTO t FROM " + from + " GROUP BY time(1m)" + end,
+                  resample)
+        .select.refusal;
+  };
+  for (const std::string name : {"integral", "elapsed", "derivative", "unknown"})
+    EXPECT_THAT(refusal(name + "(v)", "m"), HasSubstr(name + "(), whose result"));
+  EXPECT_THAT(refusal("cumulative_sum(sum(v))", "m"), HasSubstr("cumulative_sum"));
+  EXPECT_THAT(refusal("distinct(v)", "m"), HasSubstr("distinct"));
+  EXPECT_THAT(refusal("sum(v)", "m", " LIMIT 1"), HasSubstr("limit"));
+  EXPECT_THAT(refusal("sum(v)", "m", " fill(previous)", "RESAMPLE FOR 2m"), HasSubstr("fill"));
+  EXPECT_THAT(refusal("sum(v)", "(SELECT v FROM m)", "", "RESAMPLE FOR 2m"), HasSubstr("subquery"));
+  for (const std::string inner : {"2m", "7s", "10s, 1s"}) {
+    EXPECT_THAT(refusal("sum(s)", "(SELECT sum(v) AS s FROM m GROUP BY time(" + inner + "))"),
+                HasSubstr("may span"));
+  }
+  for (const char* resample : {"RESAMPLE", "RESAMPLE FOR 1s", "RESAMPLE FOR 2m EVERY 1m", "x"})
+    EXPECT_THAT(refusal("sum(v)", "m", "", resample), HasSubstr("not in a form")) << resample;
+  EXPECT_EQ(refusal("count(distinct(v)), (abs(min(v)) + 1) * 2, derivative(max(v), 1s)", "m",
+                    " fill(0)", "RESAMPLE EVERY 1m FOR 2m"),
+            "");
+  EXPECT_EQ(refusal("sum(s)", "(SELECT sum(v) AS s FROM m GROUP BY time(10s))", " fill(linear)"),
+            "");
 }
 
 TEST(RerunSchedule, HasTheWindowsOfTheNode) {

@@ -35,10 +35,10 @@ class BarFinder {
         {kEmpty,
          {model::kMinTime, query_.schedule.FirstWindowWith(std::max<UnixNanos>(oldest, 0))}});
     AddTarget();
-    if (!query_.refusal.empty()) AddAll(kFinal, query_.refusal);
+    if (!query_.select.refusal.empty()) AddAll(kFinal, query_.select.refusal);
     if (gap.order == 0) AddRunsBefore(kOld, now_ - kDay, "it is more than a day old");
     // An operator learns first that -force cannot help.
-    if (!gap.is_forced && (gap.order == 0 || query_.refusal.empty())) AddCreation();
+    if (!gap.is_forced && (gap.order == 0 || query_.select.refusal.empty())) AddCreation();
     AddDeletes(gap.is_forced ? gap.opened_at : 0);
     std::ranges::stable_sort(bars_, {}, &Bar::kind);
     return std::move(bars_);
@@ -170,15 +170,6 @@ DividedGap Divide(Range range, const std::vector<Bar>& bars) {
     }
   }
   return divided;
-}
-
-UnixNanos NextWindowOf(const model::ResultGap& gap, const RerunQuery& query,
-                       const std::vector<Bar>& bars) {
-  UnixNanos next = gap.next != 0 ? gap.next : query.schedule.FirstWindowWith(gap.from);
-  for (const Bar& bar : bars) {
-    if (bar.results.until <= gap.from) next = std::max(next, bar.results.until);
-  }
-  return next;
 }
 
 }  // namespace almanac::supervisor::gaps

@@ -43,8 +43,4 @@ struct DividedGap {
 };
 [[nodiscard]] DividedGap Divide(Range range, const std::vector<Bar>& bars);
 
-/// The start of the window with which the gap's recomputation begins or continues.
-[[nodiscard]] UnixNanos NextWindowOf(const model::ResultGap& gap, const RerunQuery& query,
-                                     const std::vector<Bar>& bars);
-
 }  // namespace almanac::supervisor::gaps

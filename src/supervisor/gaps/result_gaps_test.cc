@@ -10,6 +10,7 @@
 #include <ranges>
 #include <string>
 
+#include "supervisor/gaps/failed_runs.h"
 #include "testing/kits/gap_test_kit.h"
 
 namespace almanac::supervisor::gaps {
@@ -65,10 +66,9 @@ class ResultGaps : public ::testing::Test, protected GapState {
       });
       if (due == record().results.end()) return windows;
       const RerunQuery& query = *queries.Find(due->database, due->query);
-      const Range window = query.schedule.WindowFrom(
-          NextWindowOf(*due, query, FindBars(*cluster, query, *due, now)));
+      const auto [window, next] = query.schedule.StepFrom(RestOf(*due).from);
       windows += Show({{0, "", due->query, window.from, std::min(window.until, due->until)}});
-      Apply(AfterWindows(facts, query, *due, query.schedule.WindowFrom(window.from + 1).from));
+      Apply(AfterWindows(facts, query, *due, next));
     }
   }
   std::vector<model::ResultGap> Order(std::optional<Range> range, bool is_forced = false) {
@@ -89,10 +89,55 @@ TEST_F(ResultGaps, AreWholeIntervalsThatTheHolderWillNotCompute) {
   EXPECT_EQ(Open(Stage::kPoints, 95, 104), "sums 90-100; ");
 }
 
-TEST_F(ResultGaps, RepeatEachResampledWindowWithItsEndCut) {
+TEST_F(ResultGaps, RepeatTheResampledWindowsOnlyInsideTheGap) {
   Create("q", "sum(v) INTO db.rp.t FROM db.rp.m GROUP BY time(10m) fill(0)", "RESAMPLE FOR 30m");
   EXPECT_EQ(Open(Stage::kRuns, 55, 75), "q 30-50; ");
-  EXPECT_EQ(Run(), "q 10-40; q 20-50; q 30-50; q 40-50; ");
+  EXPECT_EQ(Run(), "q 30-50; q 40-50; ");
+}
+
+TEST_F(ResultGaps, BeginInsideTheWindowOfARareRun) {
+  Create("q", "sum(v) INTO db.rp.t FROM db.rp.m GROUP BY time(10m)", "RESAMPLE EVERY 30m");
+  EXPECT_EQ(Open(Stage::kPoints, 12, 48), "q 10-50; ");
+  EXPECT_EQ(Run(), "q 10-30; q 30-50; ");
+}
+
+TEST_F(ResultGaps, OfQueriesThatWriteTheSameFieldAreLeftOut) {
+  for (const auto& [name, fields] : {std::pair("a", "sum(v)"),
+                                     {"b", "max(v) AS sum"},
+                                     {"c", "mean(*)"},
+                                     {"d", "mean(v)"},
+                                     {"e", "min(v) AS low, min(w)"},
+                                     {"f", "last(*)"},
+                                     {"g", "last(v), last(w)"}}) {
+    Create(name, std::string(fields) + " INTO db.rp.t FROM db.rp.m GROUP BY time(10m)");
+  }
+  EXPECT_EQ(Open(Stage::kRuns, 12, 22),
+            "a 10-20 left out; b 10-20 left out; c 10-20; d 10-20; e 10-20; f 10-20 left out; "
+            "g 10-20 left out; ");
+}
+
+TEST_F(ResultGaps, OfAFailingQueryAreNoGapsOfTheOthers) {
+  CreateSums();
+  Create("bad", "v INTO db.rp.bad FROM db.rp.m GROUP BY time(10m)");
+  const QueryCatalog queries(*cluster);
+  const RerunQuery& bad = *queries.Find("db", "bad");
+  FailedRuns failed;
+  const auto fail = [&](std::int64_t minute, std::uint64_t count) {
+    return Show(
+        failed.GapsFor({*cluster, queries, now}, {Minute(minute), Minute(minute + 2)}, count));
+  };
+  EXPECT_FALSE(failed.IsSuspect(bad));
+  EXPECT_EQ(fail(19, 1), " 19-21; ");
+  EXPECT_TRUE(failed.IsSuspect(bad));
+  Open(Stage::kRuns, 19, 21);
+  failed.Note(bad, FailedRuns::Finding::kFails);
+  EXPECT_EQ(fail(29, 1), "bad 20-30; ");
+  EXPECT_EQ(fail(39, 2), " 39-41; ") << "it has run only once";
+  EXPECT_EQ(fail(43, 1), " 43-45; ") << "it was not due";
+  failed.Note(bad, FailedRuns::Finding::kUnparsed);
+  EXPECT_EQ(fail(49, 120), "bad 40-50; ");
+  Run();
+  EXPECT_EQ(fail(59, 1), " 59-61; ") << "it has been mended";
 }
 
 TEST_F(ResultGaps, IncludeTheResultsThatReadBackAndThoseOfReaders) {
@@ -130,7 +175,7 @@ TEST_F(ResultGaps, StartNoResampledWindowBeforeADelete) {
   Create("q", "sum(v) INTO db.rp.t FROM db.rp.m GROUP BY time(10m)", "RESAMPLE FOR 30m");
   Apply(model::NoteGaps{.deletions = {{"db", Minute(15)}}});
   EXPECT_EQ(Open(Stage::kRuns, 55, 65), "q 30-40; ");
-  EXPECT_EQ(Run(), "q 20-40; q 30-40; ");
+  EXPECT_EQ(Run(), "q 30-40; ");
 }
 
 TEST_F(ResultGaps, GoBackADayUnlessAnOperatorAsks) {

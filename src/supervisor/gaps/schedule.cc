@@ -82,6 +82,17 @@ Range Schedule::WindowFrom(UnixNanos time) const {
   return {from, std::max(Move(bound, (window.until - local) / interval_), Ceil(from + 1))};
 }
 
+Schedule::Step Schedule::StepFrom(UnixNanos time) const {
+  const Range window = WindowFrom(time);
+  if (window.from > time) return {{time, window.from}, window.from};
+  return {window, WindowFrom(time + 1).from};
+}
+
+std::uint64_t Schedule::CountRuns(Range range) const {
+  const UnixNanos first = FloorTo(Local(range.from), every_);
+  return static_cast<std::uint64_t>(std::max<UnixNanos>(0, (Local(range.until) - first) / every_));
+}
+
 UnixNanos Schedule::FirstWindowWith(UnixNanos time) const { return NextRunFrom(Floor(time)); }
 
 std::uint64_t Schedule::CountWindows(Range range) const {

@@ -33,10 +33,19 @@ class Schedule {
   [[nodiscard]] UnixNanos NextRunFrom(UnixNanos time) const;
   /// The last of the windows with the first start that is not before that time.
   [[nodiscard]] Range WindowFrom(UnixNanos time) const;
+  /// What a recomputation that has reached the bound `time` runs next, and the bound that it
+  /// reaches thereby. A window that starts before `time` is cut, so that no earlier row changes.
+  struct Step {
+    Range window;
+    UnixNanos next = 0;
+  };
+  [[nodiscard]] Step StepFrom(UnixNanos time) const;
   /// The start of the first window that has the interval of that time.
   [[nodiscard]] UnixNanos FirstWindowWith(UnixNanos time) const;
   /// About how many windows start in the range.
   [[nodiscard]] std::uint64_t CountWindows(Range range) const;
+  /// How many runs become due in the range.
+  [[nodiscard]] std::uint64_t CountRuns(Range range) const;
 
  private:
   /// These two convert to and from the zone's wall clock, less the query's offset.
