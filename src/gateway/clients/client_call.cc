@@ -59,6 +59,12 @@ Async<ClientCall::Served> ClientCall::Answer() {
     co_return std::unexpected(Problem{421, "this is another node, or its [http] settings differ"});
   }
   const QueryPlan plan = PlanQuery(request_);
+  if (!plan.refusal.empty()) {
+    co_return Refuse(ClientRefusal::kMalformed, 400,
+                     "nothing has run, because the node could delete points that the condition "
+                     "does not name: " +
+                         plan.refusal);
+  }
   if (const Checked allowed = co_await Authorize(plan.rights); !allowed) {
     co_return std::unexpected(allowed.error());
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <initializer_list>
 
+#include "influxql/deletes.h"
 #include "influxql/statements.h"
 
 namespace almanac::gateway {
@@ -68,6 +69,7 @@ bool MentionsAny(std::string_view text, std::initializer_list<std::string_view> 
 
 void PlanInfluxQl(const ClientRequest& request, QueryPlan* plan) {
   influxql::StatementReader reader(request.text);
+  bool deletes_series = false;
   while (const std::optional<Statement> statement = reader.Next()) {
     using enum Statement::Kind;
     if (statement->kind == kSelect) {
@@ -79,9 +81,11 @@ void PlanInfluxQl(const ClientRequest& request, QueryPlan* plan) {
     } else if (statement->kind == kCreateQuery) {
       PlanContinuousQuery(*statement, request.database, &plan->rights);
     }
+    if (statement->kind == kDeleteSeries) deletes_series = true;
     if (statement->kind == kShowCluster) plan->rights.needs_monitor = true;
     if (statement->kind > kCardinality || statement->has_into) plan->may_forward = false;
   }
+  if (deletes_series) plan->refusal = influxql::WhyDeleteIsMisread(request.text);
   if (plan->rights.reads.size() + plan->rights.writes.size() > kCheckedDatabasesMax) {
     plan->rights.needs_admin = "it names too many databases";
   }

@@ -33,6 +33,7 @@ struct Rights {
 
 struct QueryPlan {
   Rights rights{};
+  std::string refusal{};      ///< Why nobody may send it; empty for most requests.
   DatabaseNames databases{};  ///< It reads their shards.
   bool reads_shards = false;  ///< Also true if it is unknown whose.
   bool may_forward = false;   ///< Any node gives the same answer, and a repetition does no harm.

@@ -3,5 +3,6 @@
 almanac_scenario(routing_test TIMEOUT 400 FAKE slow REAL real)
 almanac_scenario(routing_faults_test TIMEOUT 900 REAL release)
 almanac_scenario(permissions_test TIMEOUT 400 REAL real)
+almanac_scenario(delete_conditions_test TIMEOUT 400 REAL real)
 almanac_scenario(transparency_test TIMEOUT 400 REAL real)
 almanac_scenario(real_clients_test TIMEOUT 400 REAL release)
