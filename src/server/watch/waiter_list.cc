@@ -64,6 +64,19 @@ void WaiterList::Publish(std::shared_ptr<const store::View> view) {
   if (!waking_.empty() && !slice_posted_) WakeSlice();
 }
 
+void WaiterList::RepeatToDataNodes() {
+  CHECK(loop_.IsCurrent());
+  for (auto waiter = waiters_.begin(); waiter != waiters_.end() && latest_ != nullptr;) {
+    const auto here = waiter++;
+    if (here->second.reader == ReaderKind::kDataNode &&
+        here->second.when == WakeWhen::kIndexAbove &&
+        here->second.seen == latest_->cluster->index()) {
+      waking_.insert(waiters_.extract(here));
+    }
+  }
+  if (!waking_.empty() && !slice_posted_) WakeSlice();
+}
+
 void WaiterList::WakeSlice() {
   // Whoever is woken may park again, and have the view looked at: a slice within a slice would know
   // no limits.

@@ -56,6 +56,8 @@ class WaiterList {
   /// A newer view exists. Wakes whom it concerns, the first slice now, the rest in turns of the
   /// loop.
   void Publish(std::shared_ptr<const store::View> view);
+  /// Answers the data nodes that wait for the change after the last view with that view again.
+  void RepeatToDataNodes();
   /// Answers everybody kClosed, and everyone who comes later.
   void Close();
   /// Answers everybody `why`: there is nothing more to wait for here.

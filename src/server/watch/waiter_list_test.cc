@@ -50,6 +50,15 @@ struct WaiterListTest : ::testing::Test {
   std::vector<std::string> answers;
 };
 
+TEST_F(WaiterListTest, RepeatsTheViewOnlyToDataNodesThatHaveIt) {
+  list.Park(WakeWhen::kIndexAbove, MetaIndex(5), Record("node"), ReaderKind::kDataNode);
+  list.Park(WakeWhen::kIndexAbove, MetaIndex(6), Record("ahead"), ReaderKind::kDataNode);
+  list.Park(WakeWhen::kIndexAbove, MetaIndex(5), Record("library"));
+  list.Publish(ViewAt(5));
+  list.RepeatToDataNodes();
+  EXPECT_EQ(answers, std::vector<std::string>{"node@5"});
+}
+
 TEST_F(WaiterListTest, TurnsAwayDataNodesAndKeepsOtherReaders) {
   list.Park(WakeWhen::kIndexAbove, MetaIndex(5), Record("node"), ReaderKind::kDataNode);
   list.Park(WakeWhen::kIndexAbove, MetaIndex(5), Record("tool"));

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/watch/watch_hub.h"
 
+#include <chrono>
 #include <utility>
 
 #include "base/check.h"
@@ -57,8 +58,25 @@ void WatchHub::PublishOn(Loop& loop) {
   loop.waiting.store(loop.list.size());
 }
 
+// A data node forgets its cached passwords when it gets metadata. But a login that began before a
+// new password arrived caches the old one afterwards, and that works until the next metadata.
+void WatchHub::RepeatAfterUsersChange(Instant now) {
+  using namespace std::chrono_literals;
+  const Digest users = store_.view()->cluster->public_state().users.digest();
+  // The later times are for a node that is slow to check passwords.
+  if (std::exchange(users_, users) != users) repeat_at_ = {now + 500ms, now + 4s, now + 30s};
+  if (std::erase_if(repeat_at_, [now](Instant time) { return time <= now; }) == 0) return;
+  for (const auto& loop : loops_) {
+    loop->executor.Post([raw = loop.get()] {
+      raw->list.RepeatToDataNodes();
+      raw->waiting.store(raw->list.size());
+    });
+  }
+}
+
 void WatchHub::Tick() {
   const Instant now = clock_.Now();
+  RepeatAfterUsersChange(now);
   deltas_->history().Expire(now);
   for (const auto& loop : loops_) {
     if (loop->next_deadline.load() > now) continue;

@@ -47,7 +47,7 @@ class WatchHub final : public store::StoreObserver {
   /// The server stops: everybody who waits, and who comes later, is answered kClosed.
   void Close();
 
-  /// A few times a second: ends the polls whose time is over. Never blocks.
+  /// A few times a second: ends the polls whose time is over. Never blocks. Call it on one thread.
   void Tick();
 
   /// The hub feeds their history.
@@ -73,12 +73,16 @@ class WatchHub final : public store::StoreObserver {
     std::atomic<Deadline> next_deadline{Deadline::max()};
   };
   void PublishOn(Loop& loop);
+  void RepeatAfterUsersChange(Instant now);
 
   store::Store& store_;
   const Clock& clock_;
   const std::unique_ptr<Deltas> deltas_;
   std::vector<std::unique_ptr<Loop>> loops_;
   MetaIndex published_;  ///< Confined to the raft loop, of which there is one at most.
+  /// These two are confined to Tick().
+  Digest users_ = model::Users().digest();
+  std::vector<Instant> repeat_at_;
 };
 
 }  // namespace almanac::server

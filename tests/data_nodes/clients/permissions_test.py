@@ -3,6 +3,7 @@
 """A user gets only what it was granted. The node itself judges generated texts, which bypass the gateway for that."""
 import base64
 import collections
+import concurrent.futures
 import json
 import random
 import unittest
@@ -106,6 +107,20 @@ class Permissions(unittest.TestCase):
                 self.assertEqual((got_status, got), (status, expected), repr(text))
         print(dict(seen))
         self.assertGreater(min(seen["leak"], seen["harmless 200"]), TEXTS // 10)
+
+    def test_an_old_password_does_not_outlast_a_login_that_raced_its_change(self):
+        def status(password):
+            return self.ask(self.node, "SHOW DATABASES", ("racer", password))[0]
+
+        self.api.must("user", "create", "racer", password="password 0", admin=False)
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            for number in range(6):
+                old, new = f"password {number}", f"password {number + 1}"
+                # The logins begin while the server hashes the new password, and share one thread of the node.
+                change = pool.submit(self.api.must, "user", "change-password", "racer", password=new)
+                list(pool.map(status, [old] * 3))
+                change.result()
+                pc.wait_for("the old password fails", lambda: status(old) == 401, 20)
 
     def test_no_spelling_of_a_request_leaks(self):
         leak = "SHOW SERIES FROM pay..topsecret"
