@@ -423,6 +423,27 @@ class Console(unittest.TestCase):
             page.click(".tabs a", "Overview")
             page.wait_text('[aria-label="Meta servers"]', "Certificate expires", " in ")
             self.check_the_saved_login(cluster.nodes[2], token)
+            self.check_the_end_of_a_login_that_has_the_password()
+
+    def check_the_end_of_a_login_that_has_the_password(self):
+        page, driver = self.page, self.page.driver
+        self.sign_in("ann", "another")
+        page.wait_text(META, "leader")
+        original = driver.current_window_handle
+        page.script("window.open(location.href)")  # The new tab gets a copy of sessionStorage.
+        (copy,) = set(driver.window_handles) - {original}
+        driver.switch_to.window(copy)
+        page.wait_text("header", "ann", "Sign out")
+        page.click("header button", "Sign out")
+        driver.close()
+        driver.switch_to.window(original)
+        page.wait_text("form", "Your sign-in has ended")
+        self.assertEqual(page.script("return sessionStorage.length"), 0)
+
+        self.sign_in("ann", "another")
+        page.wait_text(META, "leader")
+        page.script("const now = Date.now; Date.now = () => now() + 12 * 3600 * 1000")
+        page.wait_text("form", "Your sign-in has ended")
 
     def check_the_saved_login(self, server, admin):
         """Continues with the user ann signed in."""
@@ -430,7 +451,7 @@ class Console(unittest.TestCase):
         self.assertEqual(page.script("return [document.cookie, localStorage.length, sessionStorage.length]"),
                          ["", 0, 1])
         saved = json.loads(page.script("return Object.values(sessionStorage)[0]"))
-        self.assertEqual(sorted(saved), ["token", "user"])
+        self.assertEqual(sorted(saved), ["since", "token", "user"])
         self.assertNotIn(base64.b64encode("ann:päss word".encode()).decode()[:12], saved["token"])
         headers = {"Authorization": "Console " + saved["token"]}
         for address, target, status in ((server.admin, "/ui/api?view=user", 200), (server.admin, "/show", 401),

@@ -21,19 +21,27 @@
  * @property {(data: any, page: any) => any} [merge] Combines the data so far with a response.
  */
 /** @typedef {Source<any> & {view: string, query: Query, polling: Polling, due: number, used: boolean}} Entry */
-/** @typedef {{user: string, authorization: string, isRestored: boolean, id?: string}} Login */
+/** @typedef {{user: string, authorization: string, isRestored: boolean, since: number, id?: string}} Login */
 
 const LOGIN_KEY = 'almanac-login';
+const LOGIN_MS = 12 * 3600 * 1000;
 const POLL_MS = 2000;
 const TIMEOUT_MS = 6000;
+
+/** @type {Login} */
+const NO_LOGIN = { user: '', authorization: '', isRestored: false, since: Infinity };
+
+/** Carries the name of a user who signs out to the other tabs, because one of them may still send the password. */
+const signOuts = new BroadcastChannel(LOGIN_KEY);
 
 /** @type {Map<string, Entry>} */
 let entries = new Map();
 let changed = () => {};
 
 /**
- * The tab's storage holds the user's name and the server's token, never the password. A browser may forbid storage.
- * @type {(saved?: {user: string, token: string}) => void}
+ * The tab's storage holds the user's name, the server's token and the time of the sign-in, never the password.
+ * A browser may forbid storage.
+ * @type {(saved?: {user: string, token: string, since: number}) => void}
  */
 const saveLogin = (saved) => {
   try {
@@ -47,10 +55,10 @@ const saveLogin = (saved) => {
 /** @type {() => Login} */
 const savedLogin = () => {
   try {
-    const { user, token } = JSON.parse(sessionStorage.getItem(LOGIN_KEY) || '');
-    return { user: String(user), authorization: `Console ${token}`, isRestored: true };
+    const { user, token, since } = JSON.parse(sessionStorage.getItem(LOGIN_KEY) || '');
+    return { user: String(user), authorization: `Console ${token}`, isRestored: true, since: Number(since) };
   } catch (error) {
-    return { user: '', authorization: '', isRestored: false };
+    return NO_LOGIN;
   }
 };
 
@@ -66,7 +74,7 @@ const renewLogin = (response) => {
   const token = response.headers.get('Almanac-Console-Token');
   if (response.status === 401) saveLogin();
   if (!token || !login.user) return;
-  saveLogin({ user: login.user, token });
+  saveLogin({ user: login.user, token, since: login.since });
   // A page that has the password keeps sending it: unlike a token, it outlasts a restart of the server.
   if (login.isRestored) login.authorization = `Console ${token}`;
 };
@@ -144,23 +152,39 @@ export const signIn = (user, password) => {
   const bytes = new TextEncoder().encode(`${user}:${password}`);
   const [high, low] = crypto.getRandomValues(new Uint32Array(2));
   const id = String(high * 2 ** 21 + (low >>> 11));
-  replaceLogin({ user, authorization: `Basic ${btoa(String.fromCharCode(...bytes))}`, isRestored: false, id });
+  const authorization = `Basic ${btoa(String.fromCharCode(...bytes))}`;
+  replaceLogin({ user, authorization, isRestored: false, since: Date.now(), id });
 };
 
-/** @type {() => Promise<boolean>} Resolves to whether the server has ended the tokens that copies of this tab hold. */
-export const signOut = () => {
+/** @type {(next: Login) => Promise<boolean>} Resolves to whether the server has ended the login's tokens. */
+const endLogin = (next) => {
   const abort = new AbortController();
   setTimeout(() => abort.abort(), TIMEOUT_MS);
   const ended = fetch('sign-out', { method: 'POST', headers: headersOf(login), keepalive: true, signal: abort.signal });
-  replaceLogin({ user: '', authorization: '', isRestored: false });
+  replaceLogin(next);
   // After a 401, the tokens stand for credentials that no longer work.
   return ended.then((response) => response.ok || response.status === 401, () => false);
+};
+
+/** @type {() => Promise<boolean>} As endLogin(), in every tab of this user. */
+export const signOut = () => {
+  signOuts.postMessage(login.user);
+  return endLogin(NO_LOGIN);
+};
+
+const expireLogin = () => {
+  endLogin({ ...NO_LOGIN, isRestored: true });
+  changed();
 };
 
 /** @type {(onChange: () => void) => void} */
 export const start = (onChange) => {
   changed = onChange;
-  setInterval(() => entries.forEach((entry) => {
-    if (entry.due <= Date.now() && (!document.hidden || entry.polling.whenHidden)) poll(entry);
-  }), 100);
+  signOuts.onmessage = ({ data }) => data === login.user && expireLogin();
+  setInterval(() => {
+    if (Date.now() - login.since > LOGIN_MS) expireLogin();
+    entries.forEach((entry) => {
+      if (entry.due <= Date.now() && (!document.hidden || entry.polling.whenHidden)) poll(entry);
+    });
+  }, 100);
 };
