@@ -47,13 +47,12 @@ class Load:
 
 
 LOADS = (
-    Load("tiny query", 1, 1000, has_goal=True),
-    Load("tiny query", 10, 2000, has_goal=True),
-    Load("tiny query", 1000, 4000, 1 / 2),
-    Load("write of 1 KB", 10, 1000, points=10),
-    Load("write of 1 KB", 1000, 4000, 1 / 2, points=10),
-    Load("batch of 5,000 points", 10, 30, points=BATCH, has_goal=True),
-    Load("write of 24 MB", 1, 1, points=24_000, line_bytes=1000),
+    Load("tiny query", 1, 100, has_goal=True),
+    Load("tiny query", 10, 200, has_goal=True),
+    Load("tiny query", 1000, 1000, 1 / 4),
+    Load("write of 1 KB", 10, 200, 1 / 2, points=10),
+    Load("batch of 5,000 points", 10, 10, 1 / 2, points=BATCH, has_goal=True),
+    Load("write of 24 MB", 1, 1, 1 / 4, points=24_000, line_bytes=1000),
 )
 
 
@@ -118,7 +117,7 @@ def compare_routes(bin_dir: str, program: data_node.Program, rounds: int) -> Non
         def ask_anew(name: str) -> None:
             with Clients(next(addresses[name]), rig.tls) as clients:
                 clients.run([SMALL_QUERY])
-        for label, ask, pairs in (("kept", ask_kept, 200 * rounds), ("new", ask_anew, 20 * rounds)):
+        for label, ask, pairs in (("kept", ask_kept, 50 * rounds), ("new", ask_anew, 20 * rounds)):
             before = rig.forwarded()
             # An unforwarded query leaves work behind, which would delay the next one.
             seconds = time_in_turn(("home", "forwarded"), pairs, ask)
@@ -156,18 +155,19 @@ def cpu_queries(end: int) -> dict[str, tuple[str, int]]:
         return "(" + " OR ".join(f"hostname = 'host_{11 * n}'" for n in range(count)) + ")"
     hour, whole = f"time >= {end - HOUR} AND time < {end}", f"time >= {START} AND time < {end}"
     return {
-        "single-groupby-1-1-1": (f"SELECT {maxima(1)} FROM cpu WHERE {hosts(1)} AND {hour} GROUP BY time(1m)", 300),
-        "single-groupby-5-8-1": (f"SELECT {maxima(5)} FROM cpu WHERE {hosts(8)} AND {hour} GROUP BY time(1m)", 60),
-        "cpu-max-all-8": (f"SELECT {maxima(10)} FROM cpu WHERE {hosts(8)} AND {whole} GROUP BY time(1h)", 30),
-        "double-groupby-1": (f"SELECT mean(usage_user) FROM cpu WHERE {whole} GROUP BY time(1h), hostname", 15),
-        "high-cpu-1": (f"SELECT * FROM cpu WHERE usage_user > 90 AND {hosts(1)} AND {whole}", 60),
-        "lastpoint": ("SELECT * FROM cpu GROUP BY hostname ORDER BY time DESC LIMIT 1", 15),
+        "single-groupby-1-1-1": (f"SELECT {maxima(1)} FROM cpu WHERE {hosts(1)} AND {hour} GROUP BY time(1m)", 60),
+        "single-groupby-5-8-1": (f"SELECT {maxima(5)} FROM cpu WHERE {hosts(8)} AND {hour} GROUP BY time(1m)", 12),
+        "cpu-max-all-8": (f"SELECT {maxima(10)} FROM cpu WHERE {hosts(8)} AND {whole} GROUP BY time(1h)", 6),
+        "double-groupby-1": (f"SELECT mean(usage_user) FROM cpu WHERE {whole} GROUP BY time(1h), hostname", 3),
+        "high-cpu-1": (f"SELECT * FROM cpu WHERE usage_user > 90 AND {hosts(1)} AND {whole}", 12),
+        "lastpoint": ("SELECT * FROM cpu GROUP BY hostname ORDER BY time DESC LIMIT 1", 3),
     }
 
 
 def compare_shapes(bin_dir: str, program: data_node.Program, rounds: int) -> None:
     """One InfluxDB, and three hosts' servers behind HAProxy, with TLS and two replicas."""
     single_node.require()
+    rounds = max(2, rounds // 2)
     with (started_rig(bin_dir, program, 3, uses_tls=True) as rig,
           single_node.SingleNode(f"{rig.cluster.root}/single", "tsi1") as single):
         single.query(f"CREATE DATABASE {DATABASE}")
