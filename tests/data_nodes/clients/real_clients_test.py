@@ -19,7 +19,7 @@ from scenario import START, data_node, pc
 
 DATABASE = "telegraf"
 PASSWORD = "pass+word&more"
-CONFLICT = f'm,s=0 v="text" {START}'
+CONFLICT = f'typed v="text" {START}'
 TELEGRAF = Path(os.environ.get("ALMANAC_TELEGRAF")
                 or Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "almanac-telegraf/telegraf"))
 
@@ -41,7 +41,7 @@ class RealClients(unittest.TestCase):
         for user, grant in (("telegraf", "WRITE"), ("reader", "READ")):
             cls.node.query(f"CREATE USER {user} WITH PASSWORD '{PASSWORD}'")
             cls.node.query(f"GRANT {grant} ON {DATABASE} TO {user}")
-        cls.node.write(DATABASE, data_node.points(100, START))
+        cls.node.write(DATABASE, [*data_node.points(100, START), f"typed v=1 {START}"])
 
     def run_program(self, *words, **options):
         """Returns the exit status and all output."""
@@ -146,13 +146,14 @@ class RealClients(unittest.TestCase):
             lines.write_text("\n".join(points) + "\n")
             config.write_text(output + f'[[inputs.file]]\nfiles = ["{lines}"]\ndata_format = "influx"\n')
             return self.run_program(TELEGRAF, "--config", config, "--once")
-        for name, output in (("agent", shipped), ("second_agent", second)):
+        for name, output, sign in (("agent", shipped, "field type conflict"),
+                                   ("second_agent", second, "will be dropped: 400")):
             with self.subTest(name):
                 status, log = once(output, *data_node.points(3000, START, measurement=name))
                 self.assertEqual((status, self.node.count(DATABASE, name)), (0, 3000), log)
                 # Telegraf drops the batch, and so has nothing left to send.
                 status, log = once(output, f"{name} v=1 {START + 1}", CONFLICT)
-                self.assertIn("field type conflict", log)
+                self.assertIn(sign, log)
                 self.assertNotIn("unable to send", log)
                 self.assertEqual(self.node.count(DATABASE, name), 3001, log)
         self.assertTrue(self.node.query("SELECT used FROM mem", DATABASE))
