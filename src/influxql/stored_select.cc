@@ -181,9 +181,10 @@ std::string JudgeCall(Tokens select, std::size_t at, const QueryReach& reach, bo
                ? ""
                : "an interval of a subquery may span two of its own";
   }
-  // With an aggregate as their argument, these read the earlier intervals that they need.
-  if (IsAnyOf(name, {"derivative", "non_negative_derivative", "difference",
-                     "non_negative_difference", "moving_average"}) &&
+  // With an aggregate as their argument, these read the earlier interval that they need. A node
+  // reads too few for moving_average().
+  if (IsAnyOf(name,
+              {"derivative", "non_negative_derivative", "difference", "non_negative_difference"}) &&
       IsCall(select, at + 2)) {
     return "";
   }

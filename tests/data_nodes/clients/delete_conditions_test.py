@@ -19,7 +19,7 @@ class Conditions(unittest.TestCase):
     def condition(self, chance, depth=0):
         """Returns it in InfluxQL and in Python."""
         if depth == 2 or chance.random() < 0.4:
-            return chance.choice(list((SOUND if chance.random() < 0.9 else MISREAD).items()))
+            return chance.choice(list((SOUND if chance.random() < 0.8 else MISREAD).items()))
         (left, right), joint = [self.condition(chance, depth + 1) for _ in range(2)], chance.choice(("and", "or"))
         form = chance.choice(("({} {} {})", "{} {} {}"))
         return form.format(left[0], joint, right[0]), form.format(left[1], joint, right[1])

@@ -3,6 +3,7 @@
 """A recomputation changes only the intervals of its gap, and only to what the node's own runs have stored."""
 import datetime
 import os
+import re
 import shutil
 import time
 import zoneinfo
@@ -19,7 +20,7 @@ AGGREGATES = ("count(v)", "count(distinct(v))", "sum(v)", "mean(v)", "median(v)"
               "atan2(min(v), max(v))", *(f"{name}(mean(v) / 100)" for name in (
                   "abs sqrt exp ln log2 log10 floor ceil round sin cos tan asin acos atan".split())))
 CHANGES = ("derivative(sum(v), 1s)", "non_negative_derivative(max(v))", "difference(mean(v))",
-           "non_negative_difference(count(v))", "moving_average(sum(v), 3)")
+           "non_negative_difference(count(v))")
 ALL = ", ".join(f"{field} AS f{number}" for number, field in enumerate(AGGREGATES + CHANGES))
 RESAMPLES = ("", "RESAMPLE FOR 4s", "RESAMPLE EVERY 3s", "RESAMPLE EVERY 2s FOR 6s")
 #: The RESAMPLE clause, the fields, and the text after FROM.
@@ -33,6 +34,7 @@ REPEATED = [(resample, ALL, f"m GROUP BY time(1s), * fill({fill})")
     ("", "sum(d)", "(SELECT derivative(max(v)) AS d FROM m GROUP BY time(1s), s) GROUP BY time(2s)")]
 LEFT_OUT = [("RESAMPLE FOR 4s", "integral(v)", "m GROUP BY time(1s)"),
             ("RESAMPLE FOR 4s", "cumulative_sum(sum(v))", "m GROUP BY time(1s)"),
+            ("RESAMPLE FOR 4s", "moving_average(sum(v), 3)", "m GROUP BY time(1s)"),
             ("RESAMPLE FOR 4s", "mean(v)", "m GROUP BY time(1s), * fill(previous)"),
             ("", "sum(s)", "(SELECT sum(v) AS s FROM m GROUP BY time(6s)) GROUP BY time(1s)")]
 CORRECTED = -7
@@ -51,7 +53,7 @@ class Forms(gap_kit.GapCase):
         """By series, time and field."""
         rows = self.node.query(f"SELECT * FROM {name} WHERE time >= {since}s AND time < {until}s", "db")
         return {(row.get("s"), row["time"] // SECOND, field): value for row in rows for field, value in row.items()
-                if field not in ("s", "time") and value is not None}
+                if field not in ("s", "series", "time") and value is not None}
 
     def correct(self, name, values):
         is_integer = {row["fieldKey"]: row["fieldType"] == "integer"
@@ -71,8 +73,8 @@ class Forms(gap_kit.GapCase):
         self.create("other", "max(v) AS v", "m GROUP BY time(1s)", target="shared")
         since, until = first + 4, first + 8
         names = [f"q{number}" for number in range(len(REPEATED + LEFT_OUT))] + ["shared"]
-        pc.wait_for("the runs have passed", lambda: self.values("q0", first + 20, first + 60), 90, 1)
-        stored = {name: self.values(name, first, first + 12) for name in names}
+        pc.wait_for("the runs have passed", lambda: self.values("q0", first + 24, first + 60), 90, 1)
+        stored = {name: self.values(name, first, first + 16) for name in names}
         for name in names:
             self.correct(name, stored[name])
 
@@ -80,12 +82,19 @@ class Forms(gap_kit.GapCase):
         planned, done = self.cluster.ctl(*words, "-dry-run"), self.cluster.ctl(*words, timeout=120)
         self.assertEqual((planned.returncode, done.returncode), (1, 1), done)
         self.assertEqual(done.stdout.count("left out: "), len(LEFT_OUT) + 2, done.stdout)
+        time.sleep(2)  # SELECT INTO waits for only one replica.
         for number, name in enumerate(names):
             with self.subTest((REPEATED + LEFT_OUT + [name])[number][::2]):
-                is_inside = {key: number < len(REPEATED) and since <= key[1] < until for key in stored[name]}
+                # The range also has the later results that read its points.
+                (end,) = re.findall(rf"(?m)^db +{name} +{stamp(since)} +(\S+)", planned.stdout) if (
+                    number < len(REPEATED)) else ("",)
+                self.assertLess(end, stamp(first + 14))
+                is_inside = {key: stamp(since) <= stamp(key[1]) < end for key in stored[name]}
                 self.assertEqual(any(is_inside.values()), number < len(REPEATED))
                 right = {key: value if is_inside[key] else CORRECTED for key, value in stored[name].items()}
-                pc.wait_for("both replicas have them", lambda: self.values(name, first, first + 12) == right, 10)
+                found = self.values(name, first, first + 16)
+                self.assertEqual([(key[0], key[1] - first, key[2], right.get(key), found.get(key))
+                                  for key in sorted(right | found) if right.get(key) != found.get(key)], [])
 
     def test_a_failing_query_is_named_and_leaves_the_results_of_others_alone(self):
         self.node, _ = self.begin(2, has_small_disks=False)
@@ -112,8 +121,10 @@ class Forms(gap_kit.GapCase):
     def test_days_are_recomputed_only_if_node_and_leader_agree_on_them(self):
         nodes = self.begin(2, has_small_disks=False)
         self.node = nodes[0]
-        first = int(datetime.datetime(2026, 12, 1, tzinfo=zoneinfo.ZoneInfo("America/Vancouver")).timestamp())
-        self.node.write("db", [f"m v=1i {(first + hour * 3600) * SECOND}" for hour in range(-48, 96)], consistency="all")
+        with open("/usr/share/zoneinfo/America/Vancouver", "rb") as rules:  # Python may have others of its own.
+            first = int(datetime.datetime(2026, 12, 1, tzinfo=zoneinfo.ZoneInfo.from_file(rules)).timestamp())
+        self.node.write("db", [f"m v=1i {(first + hour * 3600) * SECOND}" for hour in range(-48, 96)],
+                        consistency="all")
         self.create("daily", "sum(v)", "m GROUP BY time(1d) tz('America/Vancouver')")
         words = ("recompute", "-start", stamp(first), "-end", stamp(first + 2 * 86400), "-force")
         self.cluster.must(*words)
