@@ -541,7 +541,7 @@ class Starts(unittest.TestCase):
 
     def test_the_gateway_leaves_another_programs_port_alone(self):
         self.host.shell("systemd-run python3 -m http.server 8085")
-        pc.wait_for("the program listens", lambda: self.host.shell("curl --fail 127.0.0.1:8085"), 30, 0.3)
+        pc.wait_for("the program listens", lambda: not self.host.attempt("curl 127.0.0.1:8085").returncode, 30, 0.3)
         self.assert_start_fails("uses port 8085. Set INFLUXD_GATEWAY_HTTP_PORT")
         self.host.shell(f"printf 'INFLUXD_GATEWAY_%s\\n' HTTP_PORT=9085 PORT=9087 >>/etc/default/{UNIT}\n"
                         f"systemctl restart {UNIT}; curl --fail 127.0.0.1:8085")
