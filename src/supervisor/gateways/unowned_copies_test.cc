@@ -27,8 +27,9 @@ class IncomingCopy : public CatchingUp {
     Step();
     report_.review = std::make_shared<const CopyReview>();
     const fitness::Judge judge({report_, *cluster_, report_.taken_at_wall});
-    const ReadFacts facts{
-        restarted_, {}, watch_.Update(*cluster_, verdicts_, now_), FindLeavingOwners(*cluster_)};
+    const ReadFacts facts{.restarted = restarted_,
+                          .unowned = watch_.Update(*cluster_, verdicts_, now_),
+                          .leaving = FindLeavingOwners(*cluster_)};
     verdicts_ = JudgeReads(judge, facts, verdicts_).verdicts;
     std::string nodes;
     for (const auto& [node, verdict] : verdicts_) {

@@ -50,7 +50,8 @@ class UnfitNodes(gateway_kit.GatewayCase):
         self.cluster.wait_files_recorded(damaged, 1)
         disk_kit.restart(damaged, lambda: os.truncate(disk_kit.files_of(damaged, DATABASE, 1, ".tsm")[0], 0))
         pc.wait_for("the node is barred", lambda: self.is_barred(damaged), 60, 0.02)
-        self.assertEqual((damaged.count(DATABASE), self.readiness(sound.tcp)), (0, "ok"))
+        self.assertEqual((damaged.bypassed().count(DATABASE), self.readiness(sound.tcp)), (0, "ok"))
+        pc.wait_for("its gateway forwards", lambda: damaged.count(DATABASE) == sound.count(DATABASE), 10)
         self.assertIn("damaged", self.cluster.ctl("status").stdout)
         self.cluster.let_the_leader_see()   # The mark takes a moment to be replicated.
         self.cluster.nodes[0].kill()
