@@ -77,7 +77,7 @@ def pack_released(commit, version, packages, folder):
                 paths = [HELPER] if file.name == "almanac-haproxy" else [f"{each}/{file.name}" for each in folders]
                 if found := [path for path in paths if path in sources]:
                     file.write_text(released_file(commit, found[0]))
-                elif file.parent.name == "system":
+                elif file.parent.name == "system" and file.is_file():
                     file.unlink()
             run("env", "-C", tree, "sh", "-c", "find usr -type f -exec md5sum {} + >DEBIAN/md5sums")
             run("sed", "-i", f"s/^Version: .*/Version: {version}/", tree / "DEBIAN/control")
