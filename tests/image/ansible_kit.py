@@ -73,7 +73,8 @@ def pack_released(commit, version, packages, folder):
                 Path(released.programs(commit), f"influxd-{name}"))
             for file in (*tree.rglob("usr/share/almanac/examples/*"), *tree.rglob("systemd/system/*"),
                          *tree.glob("usr/libexec/almanac/gateway-*"), *tree.glob("DEBIAN/p*")):
-                folders = ("conf/examples", "deploy", "packaging", f"packaging/debian/{name}")
+                folders = ("conf/examples", "deploy", "packaging", f"packaging/debian/{name}",
+                           "deploy/ansible/playbooks/files/firewall")
                 paths = [HELPER] if file.name == "almanac-haproxy" else [f"{each}/{file.name}" for each in folders]
                 if found := [path for path in paths if path in sources]:
                     file.write_text(released_file(commit, found[0]))
