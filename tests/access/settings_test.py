@@ -85,7 +85,7 @@ class Trial(unittest.TestCase):
         expected = {name: value for name, value in EXAMPLE.items() if name not in NOT_IN_THE_TRIAL}
         self.assertEqual([settings(file) for file in self.folder.glob("data*/config")], [expected] * 3)
         listeners = list(access.listeners(os.getpid()))
-        self.assertEqual({port for _, _, port in listeners}, {28084, 28086, 28087, 28088, 28089, 28091})
+        self.assertEqual({port for _, _, port in listeners}, {28084, 28085, 28086, 28087, 28088, 28089, 28091})
         self.assertEqual([address for _, address, _ in listeners if not address.is_loopback], [])
 
     def types_after_emptying(self, *nodes):

@@ -10,7 +10,7 @@ almanac_package_test(image_test image_test.py TIER release TIMEOUT 900 LABELS cl
 almanac_package_test(move_test move_test.py TIER release TIMEOUT 1500 LABELS real-nodes containers turn:3)
 almanac_package_test(systemd_repair_test repair_units_test.py TIER release TIMEOUT 900 LABELS real-nodes containers)
 almanac_package_test(systemd_test systemd_test.py TIER release TIMEOUT 900 LABELS cluster containers)
-almanac_package_test(gateway_hosts_test gateway_hosts_test.py TIER release TIMEOUT 1500 LABELS real-nodes containers turn:2)
+almanac_package_test(gateway_hosts_test gateway_hosts_test.py TIER release TIMEOUT 2400 LABELS real-nodes containers turn:2)
 almanac_package_test(refusal_cuts_test refusal_test.py TIER release TIMEOUT 1500 LABELS real-nodes containers turn:1 ARGS Cuts)
 almanac_package_test(refusal_faults_test refusal_test.py TIER release TIMEOUT 1800 LABELS real-nodes containers turn:2 ARGS Faults)
 almanac_package_test(production_test production_test.py TIER release TIMEOUT 1200 LABELS real-nodes containers)

@@ -73,7 +73,9 @@ TEST_F(QueryRoutes, ABusyQueueThatMovesIsNotStuck) {
     Queue(1000 * round, 10 * round);
     Step(9s);
     EXPECT_TRUE(report_.nodes[2].activity->pending.contains({NodeId(2), ShardId(1)}));
-    EXPECT_EQ(Route().behind, Positions());
+    EXPECT_TRUE(report_.nodes[2].activity->stuck.empty());
+    // After 20 s without being empty once, the queue is late, and the copy does lack points.
+    EXPECT_EQ(Route().behind, round <= 3 ? Positions() : Positions{1}) << round;
   }
 }
 
