@@ -95,7 +95,7 @@ class Routing(kit.RoutingCase):
         if not scenario.REAL:
             self.skipTest("the fake only counts")
         home, _, other = self.begin_routed()
-        other.write(DATABASE, [f'n i={i}i,s="a" {scenario.START + i}' for i in (-10, 10, 50)], consistency="all")
+        other.write(DATABASE, [f'n i={i}i,s="a" {scenario.START + i}' for i in (-50, -10, 10)], consistency="all")
 
         def answer(node, statement):
             return json.loads(node.request("GET", f"/query?db={DATABASE}&q={urllib.parse.quote(statement)}")[1])
