@@ -335,9 +335,9 @@ class Upgrade(Project):
             # The containers see the new files at once, as after `git pull`.
             kit.run("cp", "-r", "--remove-destination", kit.DEPLOY, folder)
             del self.files[1]
-            with self.assertRaisesRegex(pc.ClusterError, "no gateway that serves"):
-                kit.run(kit.tool("docker-compose"), "--env-file", os.devnull, f"--file={self.files[0]}", "run", "--rm",
-                        "--no-TTY", "tools", env=self.environment, stdin=subprocess.DEVNULL)
+            self.compose("up", "--detach", "tools")
+            self.assertEqual(self.engine.call("wait", container("tools")).strip(), "1", "the image is too old")
+            self.assertIn("no gateway that serves", self.engine.call("logs", container("tools")))
             del self.environment["ALMANAC_IMAGE"]
             self.upgrade(folder)
             self.assertEqual(self.addresses(), addresses)
