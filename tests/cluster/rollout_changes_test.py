@@ -126,7 +126,9 @@ class JoinList(Case):
             polled = pc.request(last.http, "GET", "/?index=7", headers={"User-Agent": "InfluxDB Meta Client"})
             self.assertEqual(polled[0], 500)
             self.assert_stay_new(cluster.nodes)
-            self.assertIn("a data node of an existing cluster", cluster.ctl("health", bind=first.http).stdout)
+            # It shows the last attempt's cause, which differs if that attempt met another server's.
+            pc.wait_for("health names the cause",
+                        lambda: "a data node of an existing cluster" in cluster.ctl("health", bind=first.http).stdout)
             cluster.add_meta(first, bind=first.http)
             harness.wait_members(cluster.nodes, 3, 60)
 
