@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -50,9 +51,10 @@ class Copier {
   [[nodiscard]] bool has_request() const {
     return order_.stream == nullptr || order_.stream->is_done();
   }
-  [[nodiscard]] http::MessageParser::Kind response_kind() const {
-    return order_.head.method == "HEAD" ? http::MessageParser::Kind::kResponseToHead
-                                        : http::MessageParser::Kind::kResponse;
+  [[nodiscard]] std::unique_ptr<http::MessageParser> NewParser() const {
+    using enum http::MessageParser::Kind;
+    return std::make_unique<http::MessageParser>(
+        order_.head.method == "HEAD" ? kResponseToHead : kResponse, kHeadBytesMax);
   }
   void End(Relayed::Kind kind) { outcome_ = {kind, status_}; }
 
@@ -107,7 +109,7 @@ class Copier {
     http::MessageHead& head = parser_->head();
     if (head.status / 100 == 1) {
       if (client_ != nullptr) http::MessageWriter(head, client_->sink()).AddBody({});
-      parser_.emplace(response_kind(), kHeadBytesMax);
+      parser_ = NewParser();
       return;
     }
     keeps_node_ = head.keeps_alive;
@@ -124,7 +126,7 @@ class Copier {
   const RelayOrder& order_;
   Link* const client_;
   http::MessageWriter request_;
-  std::optional<http::MessageParser> parser_{std::in_place, response_kind(), kHeadBytesMax};
+  std::unique_ptr<http::MessageParser> parser_ = NewParser();
   std::optional<http::MessageWriter> response_;
   std::optional<Relayed> outcome_;
   int status_ = 0;

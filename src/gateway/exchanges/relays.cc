@@ -84,7 +84,9 @@ class HttpRelay final : public RelayExchange {
     constexpr std::string_view kMetricsStart = "GET /metrics ";
     *start_ += std::exchange(*bytes, {});
     if (!start_->starts_with(kMetricsStart.substr(0, start_->size()))) {
-      return Pass(*std::exchange(start_, std::nullopt));
+      const std::string start = std::move(*start_);
+      start_.reset();
+      return Pass(start);
     }
     if (start_->size() > ByteQueue::kPieceBytes) return line_.Refuse({Refusal::kTooLarge});
     // A close before the end of the request would reset the response.
