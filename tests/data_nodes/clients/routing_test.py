@@ -18,8 +18,6 @@ class Routing(kit.RoutingCase):
         before = self.forwarded(other)
         self.assertEqual([self.counts(node) for node in (first, second, other)], [{POINTS}] * 3)
         self.assertEqual([self.forwarded(node) for node in (first, second, other)], [0, 0, before + 20])
-        for home in (first, second):
-            self.assertIn(f"node={home.tcp}", other.gateway.tail(100_000))
         self.assertEqual([self.ready(node) for node in (first, second, other)], [200] * 3)
         self.assertNotIn("no-gateways", self.cluster.ctl("status", "-v").stdout)
 

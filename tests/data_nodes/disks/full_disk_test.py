@@ -66,7 +66,7 @@ class FullDisks(job_kit.JobCase):
                     self.assertRegex(found["causes"][0]["advice"], "^[^;]*free space and restart")
                 disk_kit.restart(full)
                 wait_status(self.cluster, "ok", lambda found: found["verdict"] == "ok")
-                self.assertEqual(full.count(DATABASE), 1000)
+                self.assertEqual(full.bypassed().count(DATABASE), 1000)
                 Operator(self.cluster).finish({DATABASE: lines(range(1000))})
 
     def test_an_upload_to_a_full_disk_fails_and_leaves_nothing(self):

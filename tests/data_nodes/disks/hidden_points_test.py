@@ -22,7 +22,7 @@ class HiddenPoints(volume_kit.VolumeCase):
         (source,) = self.begin(index="tsi1")
         destination = self.add()
         disk_kit.empty_index(source, DATABASE, 1)
-        self.assertEqual(source.count(DATABASE), 0)
+        self.assertEqual(source.bypassed().count(DATABASE), 0)
         self.assert_ends(self.start_move(source, destination))
         self.assert_only_on([destination])
         self.cluster.wait_for_count(DATABASE, 1000)
@@ -39,7 +39,7 @@ class HiddenPoints(volume_kit.VolumeCase):
         self.assertEqual(source.count(DATABASE, "late"), 0)
         destination = self.add()
         self.assert_ends(self.start_move(source, destination))
-        self.assertEqual(destination.count(DATABASE, "late"), 100)
+        self.assertEqual(destination.bypassed().count(DATABASE, "late"), 100)
 
     def test_the_guards_see_points_behind_an_emptied_index(self):
         for command in ("remove-shard", "remove-data"):
@@ -69,7 +69,7 @@ class HiddenPoints(volume_kit.VolumeCase):
                 destination = self.add()
                 self.tasks(self.start("drain", source.tcp))
                 self.assert_only_on([destination], range(4000), shard=2)
-                self.assertEqual(destination.count(DATABASE), 4000)
+                self.assertEqual(destination.bypassed().count(DATABASE), 4000)
 
     def test_no_copy_is_removed_around_the_start_of_a_group(self):
         for index in INDEXES:

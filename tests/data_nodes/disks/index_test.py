@@ -37,10 +37,10 @@ class Index(job_kit.JobCase):
         self.assertEqual(found["verdict"], "warning")
         self.assertIn(FINDING, self.cluster.nodes[0].tail(10**7))
         self.assertIn(f"15 series on {emptied.tcp}", self.assert_ends(self.start("heal")))
-        self.assertEqual((emptied.count(DATABASE), self.contents(emptied)), (1000, before))
+        self.assertEqual((emptied.bypassed().count(DATABASE), self.contents(emptied)), (1000, before))
         wait_verified(self.cluster, 60)
         disk_kit.restart(emptied)
-        self.assertEqual(emptied.count(DATABASE), 1000)
+        self.assertEqual(emptied.bypassed().count(DATABASE), 1000)
 
     def test_auto_repair_restores_an_emptied_index(self):
         _, emptied = self.begin(2, {**QUICK, "auto-repair": "true"}, "tsi1")

@@ -155,7 +155,7 @@ class Leaders(SenderCase):
         self.assertEqual(file.stat().st_mtime_ns, written, "the upload was repeated")
         self.assert_ends(job, seconds=200)
         self.assert_only_on([destination])
-        self.assertEqual(destination.count(DATABASE, "wide", timeout=120), 80_000)
+        self.assertEqual(destination.bypassed().count(DATABASE, "wide", timeout=120), 80_000)
         self.assertEqual(destination.gateway.refusals("silent-upload"), 0)
 
 

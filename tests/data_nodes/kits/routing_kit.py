@@ -26,7 +26,8 @@ class RoutingCase(tls_kit.TlsCase, volume_kit.VolumeCase):
         self.cluster.create_database(DATABASE)
         self.cluster.must("placement", "together", "-db", DATABASE, "-on", f"{nodes[0].tcp},{nodes[1].tcp}")
         nodes[2].write(DATABASE, lines(range(POINTS)), consistency="all")
-        pc.wait_for("the third node forwards", lambda: nodes[2].count(DATABASE) and self.forwarded(nodes[2]), 60, 0.1)
+        pc.wait_for("the third node forwards to both homes", lambda: nodes[2].count(DATABASE) and all(
+            f"node={home.tcp}" in nodes[2].gateway.tail(100_000) for home in nodes[:2]), 60, 0.1)
         return nodes
 
     def forwarded(self, node: Node) -> float:

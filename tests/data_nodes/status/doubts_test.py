@@ -156,7 +156,7 @@ class Losses(DoubtCase):
         self.assertNotIn("wait", found["causes"][0]["advice"])
         self.assert_ends(self.start("heal"))
         self.wait_readiness(damaged, "ok")
-        self.assertEqual(damaged.count(DATABASE), 4010)
+        self.assertEqual(damaged.bypassed().count(DATABASE), 4010)
 
     def test_a_damaged_holder_yields_and_is_ready_once_its_copy_opens_whole(self):
         nodes = self.begin_flushed(UNVERIFIED, "tsi1")
@@ -183,7 +183,7 @@ class Losses(DoubtCase):
         pc.wait_for("the sound node takes over", sound.continuous_query_runs, 60, 0.3)
         disk_kit.restart(damaged, lambda: os.rename(saved, file))
         self.wait_readiness(damaged, "ok")
-        self.assertEqual(damaged.count(DATABASE), 4000)
+        self.assertEqual(damaged.bypassed().count(DATABASE), 4000)
 
     def test_a_restored_shard_that_fails_to_open(self):
         (node,) = self.begin_flushed(count=1)

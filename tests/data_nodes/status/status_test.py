@@ -127,10 +127,10 @@ class Status(unittest.TestCase):
             self.assertIn(f"Shard 1: incomplete on {emptied.tcp}\n", cluster.must("show-shards", "-m"))
             self.assertIn('almanac_shards_compared{result="incomplete"} 1\n',
                           pc.request(cluster.nodes[0].http, "GET", "/metrics")[2].decode())
-            self.assertEqual(emptied.count(kit.DATABASE), 10)
+            self.assertEqual(emptied.bypassed().count(kit.DATABASE), 10)
 
             self.assertIn(f"the replica on {emptied.tcp} is incomplete", cluster.must("heal", "-y", "-wait", "1m"))
-            self.assertEqual(emptied.count(kit.DATABASE), 2010)
+            self.assertEqual(emptied.bypassed().count(kit.DATABASE), 2010)
             self.assertEqual(status(cluster)["verdict"], "ok")
             wait_verified(cluster)
 

@@ -42,7 +42,7 @@ class UnfitNodes(gateway_kit.GatewayCase):
             self.assertTrue(self.is_barred(damaged) and damaged.gateway.metrics()["shards_behind"])
         self.assert_ends(self.start("heal"))
         self.wait_readiness(damaged, "ok")
-        self.assertEqual(damaged.count(DATABASE), 4050)
+        self.assertEqual(damaged.bypassed().count(DATABASE), 4050)
 
     def test_an_empty_tsm_file(self):
         damaged, sound = self.begin_with(2)
@@ -109,7 +109,7 @@ class UnfitNodes(gateway_kit.GatewayCase):
         pc.wait_for("the node is barred", fails_writes, 60, 1)
         disk_kit.restart(full, lambda: disk_kit.free(full))
         self.wait_readiness(full, "ok", seconds=pc.Exactly(60))
-        self.assertEqual(full.count(DATABASE), 4000)
+        self.assertEqual(full.bypassed().count(DATABASE), 4000)
 
     def holder(self):
         owners = [lease["owner"] for lease in self.cluster.leader().get_json("/leases")["leases"]]

@@ -40,8 +40,8 @@ class WithDefaults(unittest.TestCase):
                 print(f"found {time.monotonic() - began:.0f} s after the start", flush=True)
                 pc.wait_for("the repair", lambda: re.search("automatic repair +done", cluster.must("jobs")), 120, 1)
             self.assertEqual(status(cluster)["verdict"], "ok")
-            self.assertEqual(emptied.count(DATABASE, "load"), whole.count(DATABASE, "load"))
-            self.assertEqual((emptied.count(DATABASE), cluster.missing(load)), (1000, {}))
+            self.assertEqual(emptied.bypassed().count(DATABASE, "load"), whole.count(DATABASE, "load"))
+            self.assertEqual((emptied.bypassed().count(DATABASE), cluster.missing(load)), (1000, {}))
 
     def test_a_pause_in_the_writes_adds_no_file_on_which_a_delete_would_hang(self):
         with kit.Cluster(1) as cluster:
@@ -82,7 +82,7 @@ class Secured(unittest.TestCase):
             wait_status(cluster, "the finding", lambda found: "replicas-incomplete" in codes(found))
             cluster.must("heal", "-y", "-wait", "1m")
             wait_verified(cluster)
-            self.assertEqual(second.count(DATABASE), 1001)
+            self.assertEqual(second.bypassed().count(DATABASE), 1001)
 
 
 class Findings(job_kit.JobCase):
