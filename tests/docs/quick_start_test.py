@@ -181,7 +181,8 @@ class Trial(TrialCase):
         self.assertEqual(total("client_port_guarded"), 3)
         pc.wait_for("the query is forwarded to an owner",
                     lambda: ",1]]" in self.run_commands(count) and total("forwarded_queries_total"), 30, 0.2)
-        self.assertRegex(self.run_commands(f"cat {FILES}/gateway{asker[-1]}/log"), r"SELECT.count")
+        pc.wait_for("the query is logged",  # That follows the response.
+                    lambda: "SELECT count" in self.run_commands(f"cat {FILES}/gateway{asker[-1]}/log"), 10, 0.2)
         # The node's own port, so that the node reads from an owner.
         before = total("reads_total")
         self.assertIn(",1]]", self.run_commands(count.replace("28086", "28085")))
