@@ -92,6 +92,7 @@ class Faults(kit.RoutingCase):
         short.settings = dataclasses.replace(short.settings, extra={"data": {"cache-max-memory-size": "64k"}})
         short.restart_with_gateway(True)
         self.wait_readiness(short, "ok")
+        pc.wait_for("the copy is read again", lambda: not short.gateway.metrics()["shards_behind"], 30, 0.1)
         whole.write(DATABASE, f'large text="{"x" * 60_000}",more="{"x" * 60_000}" {scenario.START}')
         pc.wait_for("the write is queued", whole.handoff_queues)
         whole.write(DATABASE, lines(range(POINTS, 1600)))

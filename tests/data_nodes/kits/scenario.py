@@ -119,11 +119,11 @@ class Cluster(harness.Cluster):
             pc.wait_for(f"{node.name} knows {name}", lambda node=node: name in node.databases(), 20, 0.05)
 
     def wait_for_count(self, database: str, count: int, seconds: float = 30) -> None:
-        """Waits until every running data node counts exactly `count` points."""
+        """Waits until every running data node counts exactly `count` points itself, which no gateway forwards."""
         for node in self.data:
             if node.alive():
                 pc.wait_for(f"{node.name} counts {count} points in {database}",
-                            lambda node=node: node.count(database) == count, seconds, 0.1)
+                            lambda node=node: node.bypassed().count(database) == count, seconds, 0.1)
 
     def change_leader(self) -> None:
         other = next(server for server in self.nodes if server is not self.leader())
