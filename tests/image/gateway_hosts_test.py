@@ -484,7 +484,7 @@ class Starts(unittest.TestCase):
 
     def assert_start_fails(self, message, callers_get="node"):
         self.assertNotEqual(self.host.attempt(f"systemctl restart {UNIT}").returncode, 0)
-        self.assertIn(message, self.host.shell(f"journalctl --sync; journalctl --unit {UNIT}"))
+        self.assertRegex(self.host.shell(f"journalctl --sync; journalctl --unit {UNIT}"), message)
         self.assertEqual(self.host.shell("/usr/sbin/nft list ruleset") == "", callers_get == "node")
         self.assertEqual([who_answers(self.caller, f"data1:{port}") for port in PORTS], [callers_get] * 2)
 
@@ -542,7 +542,8 @@ class Starts(unittest.TestCase):
     def test_the_gateway_leaves_another_programs_port_alone(self):
         self.host.shell("systemd-run python3 -m http.server 8085")
         pc.wait_for("the program listens", lambda: not self.host.attempt("curl 127.0.0.1:8085").returncode, 30, 0.3)
-        self.assert_start_fails("uses port 8085. Set INFLUXD_GATEWAY_HTTP_PORT")
+        # The gateway and the redirect both notice it, and the first one ends the start.
+        self.assert_start_fails("8085: Address already in use|uses port 8085. Set INFLUXD_GATEWAY_HTTP_PORT")
         self.host.shell(f"printf 'INFLUXD_GATEWAY_%s\\n' HTTP_PORT=9085 PORT=9087 >>/etc/default/{UNIT}\n"
                         f"systemctl restart {UNIT}; curl --fail 127.0.0.1:8085")
         self.wait_answer("gateway")
