@@ -35,7 +35,9 @@ class LastReleaseTest(unittest.TestCase):
     def test_outputs_keep_their_shapes(self):
         old = survey.take(released.programs(released.LAST))
         new = survey.take(harness.BIN)
-        self.assertEqual(shapes.breaks(old.shapes, new.shapes), [])
+        # The changelog announces these.
+        self.assertEqual(shapes.breaks(old.shapes, new.shapes),
+                         ["gaps: recompute -dry-run -start {start}: status was 0, and is 1"])
         self.assertEqual(with_json(old.offered) - old.covered, set() if IS_ISOLATED else {"join", "leave"})
         print(f"{len(old.shapes)} outputs with {sum(map(len, old.shapes.values()))} keys and statuses")
 
