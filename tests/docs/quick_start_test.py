@@ -305,6 +305,10 @@ class Mishaps(TrialCase):
 
 class BareNodes(TrialCase):
     START = "almanac-trial start -servers 1 -data 2"
+    # The kernel allows a process one seccomp listener. This one outlasts the start, because its processes
+    # could not bind a socket after its end.
+    SANDBOXED_START = (f"mkfifo -m 600 started; influxd-gateway rebind 1=2 sh -c '{START}; echo $? >started; "
+                       "exec sleep 600' & read -r status <started; rm started; (exit $status)")
 
     def assert_bare_until_the_next_start(self):
         self.assertEqual(self.gateways(), ["none"] * 2)
@@ -326,15 +330,14 @@ class BareNodes(TrialCase):
         self.assert_bare_until_the_next_start()
 
     def test_no_warning_once_the_servers_accept_bare_nodes(self):
-        start = f"influxd-gateway rebind 1=2 {self.START}"
+        start = self.SANDBOXED_START
         self.assertIn("Warning", self.run_commands(start))
         self.assertNotIn("Warning", self.run_commands(
             f"almanac-trial stop; printf '[shards]\\nexpect-gateways = false\\n' >>{FILES}/meta1/config; {start}"))
         self.assertEqual(self.gateways(), ["none"] * 2)
 
     def test_on_a_host_that_refuses_the_gateways(self):
-        # The kernel allows a process one seccomp listener.
-        self.assertRegex(self.run_commands(f"influxd-gateway rebind 1=2 {self.START}"),
+        self.assertRegex(self.run_commands(self.SANDBOXED_START),
                          "no gateway runs for data1 data2.*\n.*refuses a seccomp listener.*\n.*outside a sandbox")
         self.assert_bare_until_the_next_start()
 
