@@ -36,6 +36,13 @@ almanac_archive(Boost::json ${unpacked}/libboost_json.a DEPS ${unpacked}/libboos
 foreach(name crypt deflate snappy xxhash)
   almanac_archive(PkgConfig::${name} ${unpacked}/lib${name}.a)
 endforeach()
+# RE2 needs Abseil since Debian 13. Its archives refer to each other, and the linker takes only the objects in use.
+file(GLOB abseil ${unpacked}/libabsl_*.a)
+if(abseil)
+  list(JOIN abseil "," abseil)
+  set(abseil "$<LINK_GROUP:RESCAN,${abseil}>")
+endif()
+almanac_archive(PkgConfig::re2 ${unpacked}/libre2.a DEPS ${abseil})
 almanac_archive(EXPAT::EXPAT ${unpacked}/libexpat.a)
 almanac_archive(ZLIB::ZLIB ${unpacked}/libz.a)
 almanac_archive(OpenSSL::Crypto ${built}/libcrypto.a)
