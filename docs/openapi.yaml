@@ -536,6 +536,23 @@ paths:
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Denied"}
         "503": {$ref: "#/components/responses/Unavailable"}
+  /polls:
+    get:
+      operationId: reportPolls
+      summary: "Between servers: how many data nodes poll this server, by the Index that they have."
+      description: The server responds when its counts differ from `known`, or after half a second.
+      x-right: internal
+      parameters:
+        - {name: known, in: query, description: The previous response., example: "18:2,17:1", schema: {type: string}}
+      responses:
+        "200":
+          description: Up to 32 pairs of an Index and a number of nodes, the highest Index first.
+          headers: *answered
+          content: {text/plain: {schema: {type: string}}}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /expect-data:
     post:
       operationId: expectData

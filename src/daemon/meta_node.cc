@@ -25,6 +25,7 @@
 #include "server/leases/leases.h"
 #include "server/membership/cluster_members.h"
 #include "server/membership/peer/http_peer_api.h"
+#include "server/nodes/poll_survey.h"
 #include "server/tie_breaker/tie_breakers.h"
 #include "server/upgrade/upgrade_gate.h"
 #include "store/store.h"
@@ -115,6 +116,7 @@ struct MetaNode::Parts {
   server::InternalCredential credential;  ///< Shown to other nodes.
   server::HttpPeerApi peers;
   store::Store store;
+  server::PollBarrier barrier;
   server::PasswordChecks passwords;
   server::Authenticator auth;
   server::AnnouncementTable announcements;
@@ -155,6 +157,11 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
              [this](const model::Cluster& cluster) { return SilentDataNodes(cluster); },
              [this] { return upgrade.blockers(); }},
             env.clock, env.random, &env.pools.own),
+      barrier({[this] {
+                 return server::SurveyPolls(*store.view()->cluster, *supervisor.census().report(),
+                                            options.http_address);
+               },
+               env.peers, options.scheme, credential, env.clock}),
       passwords(env.pools.passwords, env.random),
       auth({config.meta.auth_enabled, config.meta.shared_secret, config.meta.internal_shared_secret,
             config.Names(), config.meta.previous_shared_secrets},
@@ -214,7 +221,7 @@ MetaNode::Parts::Parts(const server::Config& server_config, MetaNodeOptions node
           .membership = {membership.admission(), membership.removals(), membership.retirement(),
                          peers, tie_breakers},
           .reads = {reads.hub(), reads.first_reads(), reads.group_index(), data_nodes.departed(),
-                    reads.encoded(), reads.encoded_for_users(), reads.failover()},
+                    reads.encoded(), reads.encoded_for_users(), reads.failover(), barrier},
           .access = {auth, passwords, config.meta.new_user_rights == "admin"},
           .data = {data_nodes.nodes(), data_nodes.shards(), data_nodes.held(), leases,
                    supervisor.census(), supervisor.verifier(),

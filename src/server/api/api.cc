@@ -91,6 +91,7 @@ const std::vector<Route>& Routes() {
       {"POST", "/execute", Right::kAuthenticated, WhenClosing::k503, kDebug, routes::Execute,
        Parameters::kBinaryBody},
       {"GET", "/", Right::kAuthenticated, WhenClosing::k500, kDebug, routes::Snapshot},
+      {"GET", "/polls", Right::kInternal, WhenClosing::k503, kDebug, routes::ReportPolls},
       {"GET", "/lease", Right::kAuthenticated, WhenClosing::kServe, kDebug, routes::Lease},
       {"GET", "/leases", Right::kAuthenticated, WhenClosing::kServe, kDebug, routes::ListLeases},
       {"GET", "/meta-nodes", Right::kAuthenticated, WhenClosing::k503, kDebug,

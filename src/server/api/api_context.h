@@ -46,6 +46,7 @@ class ReadinessDesk;
 
 namespace almanac::server {
 
+class PollBarrier;
 class TieBreakers;
 
 /// Who comes, who goes, and how other members are asked.
@@ -72,6 +73,7 @@ struct ReadServices {
   EncodedView& encoded;
   EncodedView& encoded_for_users;  ///< Without hashes.
   Failover& failover;
+  PollBarrier& barrier;
 };
 
 /// Who may do what.

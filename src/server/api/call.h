@@ -22,6 +22,8 @@
 
 namespace almanac::server {
 
+class OpenPoll;
+
 /// A request with its middle layers. Shared by whoever will answer it; answered exactly once, from
 /// any thread.
 class Call : public std::enable_shared_from_this<Call> {
@@ -42,6 +44,10 @@ class Call : public std::enable_shared_from_this<Call> {
   [[nodiscard]] bool WantsGzip() const;
   /// Parameters of body and query.
   [[nodiscard]] const http::Form& form();
+
+  /// Null unless the request is the poll of a data node.
+  [[nodiscard]] OpenPoll* poll() { return poll_.get(); }
+  void set_poll(std::shared_ptr<OpenPoll> poll) { poll_ = std::move(poll); }
 
   /// One of them; "" where it is missing.
   [[nodiscard]] std::string Parameter(std::string_view name) {
@@ -84,6 +90,7 @@ class Call : public std::enable_shared_from_this<Call> {
   std::string request_id_;
   std::vector<std::pair<std::string, std::string>> extra_headers_;
   std::unique_ptr<http::Form> form_;
+  std::shared_ptr<OpenPoll> poll_;
   Principal principal_;
   log::Level log_level_ = log::Level::kDebug;  ///< Who is not let in can't fill a log.
 };

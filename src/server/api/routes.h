@@ -124,6 +124,7 @@ void ListLeases(const CallPtr& call);
 
 // routes_snapshot.cc
 void Snapshot(const CallPtr& call);
+void ReportPolls(const CallPtr& call);
 
 // routes_operate.cc
 void Live(const CallPtr& call);

@@ -21,6 +21,7 @@
 #include "server/api/caught_up.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
+#include "server/watch/poll_barrier.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -225,7 +226,11 @@ void ProposeChange(const CallPtr& call, const ChangeAccess& command) {
   }
   store.ExecuteOwn(command, call->origin(),
                    [call, command, hold = removal.hold](const Result<store::Executed>& executed) {
-                     AnswerChange(call, command, executed);
+                     if (!executed || !executed->outcome.ok())
+                       return AnswerChange(call, command, executed);
+                     call->context().reads.barrier.Await(
+                         executed->index, call->exchange().loop(),
+                         [call, command, executed] { AnswerChange(call, command, executed); });
                    });
 }
 

@@ -11,6 +11,7 @@
 #include "model/backups/backup_extras.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
+#include "server/watch/poll_barrier.h"
 #include "store/execute_and_wait.h"
 #include "wire/backup_codec.h"
 #include "wire/response_codec.h"
@@ -71,6 +72,7 @@ void RestoreBackup(const CallPtr& call) {
   const bool submitted = call->context().workers.changes.Submit([call] {
     const auto restored = RestoreWithExtras(*call);
     if (!restored) return call->Fail(restored.error());
+    if (restored->outcome.ok()) call->context().reads.barrier.Await(restored->index);
     call->Reply(200, "application/octet-stream",
                 wire::EncodeResponse(wire::ResponseOf(restored->outcome, restored->index)));
   });

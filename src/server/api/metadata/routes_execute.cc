@@ -3,6 +3,9 @@
 // POST /execute: one command into the log, and its outcome back.
 //
 // access_table.cc lists the right that each command type takes.
+#include <algorithm>
+#include <array>
+#include <cstdint>
 #include <string_view>
 #include <utility>
 
@@ -15,6 +18,7 @@
 #include "server/api/stall_guard.h"
 #include "server/failover/data_node_requests.h"
 #include "server/health/expiry_guard.h"
+#include "server/watch/poll_barrier.h"
 #include "store/apply_cost.h"
 #include "wire/command_codec.h"
 #include "wire/response_codec.h"
@@ -47,6 +51,21 @@ void Answer(const CallPtr& call, const Result<store::Executed>& executed) {
   }
 }
 
+/// Whether the response waits until the data nodes have the change. A person or a script that
+/// changes the schema uses the result next, through any node. Programs on the library do not wait.
+bool AwaitsDataNodes(const http::Request& request) {
+  static constexpr auto kTypes = std::to_array<std::int32_t>(
+      {model::CreateDatabase::kType, model::DropDatabase::kType,
+       model::CreateRetentionPolicy::kType, model::DropRetentionPolicy::kType,
+       model::SetDefaultRetentionPolicy::kType, model::UpdateRetentionPolicy::kType,
+       model::CreateUser::kType, model::DropUser::kType, model::UpdateUser::kType,
+       model::SetPrivilege::kType, model::SetAdminPrivilege::kType, model::SetData::kType});
+  const bool is_tool = request.headers.Get("User-Agent") == "InfluxDB Cluster Client";
+  if (!is_tool && !IsDataNode(request)) return false;
+  const auto type = wire::DecodeCommandType(request.body, wire::Source::kClient);
+  return type && std::ranges::contains(kTypes, *type);
+}
+
 /// A data node retries every status but 200, and shows its user only the error of a Response.
 void RefuseCommand(const CallPtr& call, const Error& error) {
   if (error.code != ErrorCode::kRejected) return call->Fail(error);
@@ -61,10 +80,15 @@ void GuardAndPropose(const CallPtr& call) {
   const StallGuard guard(call);
   context.store.Execute(
       call->request().body, OriginOfCommand(*call),
-      [call, guard, held = *hold](Result<store::Executed> executed) {
+      [call, guard, held = *hold,
+       awaits = AwaitsDataNodes(call->request())](Result<store::Executed> executed) {
         if (!guard.Claim()) return;
         // The raft loop has more to do than to write answers.
         http::Loop& loop = call->exchange().loop();
+        if (awaits && executed && executed->outcome.ok()) {
+          return call->context().reads.barrier.Await(executed->index, loop,
+                                                     [call, executed] { Answer(call, executed); });
+        }
         if (loop.IsCurrent()) return Answer(call, executed);
         loop.Post([call, executed = std::move(executed)] { Answer(call, executed); });
       });

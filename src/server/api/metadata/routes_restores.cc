@@ -14,6 +14,7 @@
 #include "model/backups/restores.h"
 #include "server/api/on_worker.h"
 #include "server/api/shards/job_parameters.h"
+#include "server/watch/poll_barrier.h"
 #include "supervisor/census/census.h"
 #include "wire/command_codec.h"
 
@@ -77,11 +78,16 @@ int StatusOfRestoreRejection(const model::Outcome& outcome) {
 /// Responds with the id after BeginRestore, and with 204 after any other command.
 void ExecuteRestoreCommand(const CallPtr& call, const model::Command& command) {
   const bool has_id = std::holds_alternative<model::BeginRestore>(command);
+  const bool adds_databases = std::holds_alternative<model::FinishRestore>(command);
   call->context().store.ExecuteOwn(
-      command, call->origin(), [call, has_id](const Result<store::Executed>& done) {
+      command, call->origin(), [call, has_id, adds_databases](const Result<store::Executed>& done) {
         if (!done) return FailJobRequest(call, done.error());
         const model::Outcome& outcome = done->outcome;
         if (!outcome.ok()) return call->Fail(StatusOfRestoreRejection(outcome), outcome.error);
+        if (adds_databases) {
+          return call->context().reads.barrier.Await(done->index, call->exchange().loop(),
+                                                     [call] { call->Empty(204); });
+        }
         if (!has_id) return call->Empty(204);
         call->Json(boost::json::serialize(boost::json::object{{"id", outcome.value}}));
       });

@@ -26,6 +26,7 @@
 #include "server/api/routes.h"
 #include "server/failover/data_node_requests.h"
 #include "server/watch/deltas.h"
+#include "server/watch/poll_barrier.h"
 
 namespace almanac::server::routes {
 namespace {
@@ -79,6 +80,9 @@ void AnswerInFull(const CallPtr& call, const store::View& view) {
 }
 
 void Answer(const CallPtr& call, const store::View& view) {
+  if (OpenPoll* poll = call->poll()) {
+    poll->NoteAnswer(view.cluster->index(), call->context().clock.Now());
+  }
   if (NeedsFirstRedaction(call)) {
     const bool is_queued = call->context().workers.bulk.Submit([call, view] {
       if (!AnswerWithDelta(call, view)) AnswerInFull(call, view);
@@ -324,10 +328,21 @@ void Snapshot(const CallPtr& call) {
   } else if (consistent == "true") {
     AnswerAfterBarrier(call, MetaIndex(*index), until);
   } else if (consistent == "false") {
+    if (IsDataNode(call->request()) && call->principal().is_internal()) {
+      call->set_poll(call->context().reads.barrier.NotePoll(MetaIndex(*index)));
+    }
     AnswerFrom(call, MetaIndex(*index), Read::kCommitted, until);
   } else {
     Unreadable(call, "consistent");
   }
+}
+
+void ReportPolls(const CallPtr& call) {
+  const auto known = ParsePollCounts(call->Parameter("known"));
+  if (!known) return call->Fail(400, "known must be a list of INDEX:NODES, separated by commas");
+  call->context().reads.barrier.Report(*known, call->exchange().loop(), [call](std::string counts) {
+    call->Reply(200, "text/plain; charset=utf-8", std::move(counts));
+  });
 }
 
 }  // namespace almanac::server::routes
