@@ -66,6 +66,32 @@ class Rules:
         self.partition("db/rp/1/index.saved/0")
         self.assertEqual(self.assert_removes(), "")
 
+    def test_it_removes_the_tombstones_whose_data_file_is_gone(self):
+        for name in ("1/000000001-000000002.tsm", "1/000000002-000000001.tsm", "1/000000002-000000001.tombstone",
+                     "2/000000001-000000001.tsm"):
+            self.put(f"data/db/rp/{name}", b"content")
+        self.assert_removes(*(self.put(f"data/{shard}/000000001-000000001.tombstone", b"ranges")
+                              for shard in ("db/rp/1", "db/rp/30", ".a/-r/4", "a b\n*/[x]/5")))
+
+    def test_a_temporary_or_corrupt_data_file_keeps_no_tombstones(self):
+        """The node loads neither, and can give its next file that name."""
+        for suffix in ("tmp", "bad"):
+            self.put(f"data/db/rp/1/000000001-000000001.tsm.{suffix}", b"points")
+            log = self.assert_removes(self.put("data/db/rp/1/000000001-000000001.tombstone", b"ranges"))
+            self.assertEqual("deleted points" in log, suffix == "bad", log)
+
+    def test_a_data_file_that_is_unreachable_or_empty_keeps_its_tombstones(self):
+        self.put("data/db/rp/1/000000001-000000001.tombstone", b"ranges").with_suffix(".tsm").symlink_to("unmounted")
+        self.put("data/db/rp/1/000000002-000000001.tombstone", b"ranges").with_suffix(".tsm").touch()
+        self.assertEqual(self.assert_removes(), "")
+
+    def test_it_keeps_tombstones_outside_a_shard_and_other_files_within(self):
+        for folder in ("db", "db/rp", "db/rp/1.saved", "db/rp/1/1.tmp", "db/rp/1/index", "db/_series/00"):
+            self.put(f"data/{folder}/000000001-000000001.tombstone", b"ranges")
+        for name in ("1-1.tombstone.tmp", "1-1.tombstone.saved", "tombstone123", "2-1.tombstone/file"):
+            self.put(f"data/db/rp/1/{name}", b"ranges")
+        self.assertEqual(self.assert_removes(), "")
+
     def test_a_new_node_has_nothing_to_repair(self):
         self.assertEqual(self.assert_removes(), "")
 
@@ -84,7 +110,7 @@ class Rules:
         self.assertEqual(log.count("influx_inspect buildtsi"), len(cases))
 
     def test_it_changes_nothing_beside_a_running_node(self):
-        blank = self.partition(), self.put("meta/client.json")
+        blank = self.partition(), self.put("meta/client.json"), self.put("data/db/rp/1/1-1.tombstone")
         with self.put("data/db/_series/00/0000", b"x").open("r+b") as file, mmap.mmap(file.fileno(), 0):
             self.assertIn("stop the data node first", self.assert_removes())
         self.assert_removes(*blank)

@@ -80,6 +80,9 @@ def pack_released(commit, version, packages, folder):
                     file.write_text(released_file(commit, found[0]))
                 elif file.parent.name == "system" and file.is_file():
                     file.unlink()
+            for file in list(tree.rglob("systemd/system/*.d/*.conf")):
+                if f"packaging/{file.name}" not in sources:
+                    file.unlink()
             run("env", "-C", tree, "sh", "-c", "find usr -type f -exec md5sum {} + >DEBIAN/md5sums")
             run("sed", "-i", f"s/^Version: .*/Version: {version}/", tree / "DEBIAN/control")
             run("dpkg-deb", "-Znone", "--build", tree, folder)

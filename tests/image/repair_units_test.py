@@ -20,6 +20,7 @@ data = {dir = "/srv/node/data", wal-dir = "/srv/node/wal", index-version = "tsi1
 hinted-handoff = {dir = "/srv/node/hh"}
 """
 PARTITION = "/srv/node/data/db/rp/1/index/0"
+ORPHAN = "/srv/node/data/db/rp/1/000000001-000000001.tombstone"
 EXAMPLES = "/usr/share/almanac/examples"
 
 
@@ -31,11 +32,12 @@ class Units(unittest.TestCase):
         (self.host.root / "etc/influxdb/influxdb.conf").write_text(CONFIG)
         self.host.shell(f"mkdir -p {PARTITION} /srv/node/meta; touch {PARTITION}/L0-00000001.tsl\n"
                         f"chown -R influxdb: /srv/node; cp {EXAMPLES}/influxdb.service /etc/systemd/system\n"
-                        "systemctl enable --now influxdb")
+                        "systemctl mask influxd-repair; systemctl enable --now influxdb")
         self.wait_whole()  # A missing script prevents no start.
 
     def damage(self):
-        self.host.shell(f"runuser -u influxdb -- truncate -s 0 {PARTITION}/MANIFEST /srv/node/meta/client.json")
+        self.host.shell(f"runuser -u influxdb -- truncate -s 0 {PARTITION}/MANIFEST /srv/node/meta/client.json "
+                        + ORPHAN)
 
     def wait_whole(self):
         check = f"test -s {PARTITION}/MANIFEST; : </dev/tcp/127.0.0.1/8086"
@@ -52,6 +54,7 @@ class Units(unittest.TestCase):
             self.damage()
             restart()
             self.wait_whole()
+            self.host.shell(f"test ! -e {ORPHAN}")
         self.wait_logged(f"removed {PARTITION}/MANIFEST")
 
     def test_the_example_unit(self):
@@ -60,13 +63,14 @@ class Units(unittest.TestCase):
 
     def test_the_unit_of_the_gateways_package(self):
         self.damage()
-        self.host.shell(f"systemctl enable --now influxd-repair; test -e {PARTITION}/MANIFEST")
+        self.host.shell("systemctl unmask influxd-repair; systemctl start influxd-repair\n"
+                        f"test -e {PARTITION}/MANIFEST")
         self.wait_logged("stop the data node first")
         self.assert_each_start_repairs()
         self.host.shell("chmod 0 /usr/libexec/almanac/influxd-repair; systemctl restart influxdb\n"
                         "systemctl is-failed influxd-repair")
         self.wait_whole()
-        self.host.shell("dpkg --remove almanac-gateway; systemctl is-active influxdb")
+        self.host.shell("systemctl enable influxd-repair; dpkg --remove almanac-gateway; systemctl is-active influxdb")
         self.assertEqual(self.host.shell("find /etc/systemd -name 'influxd-repair*'"), "")
 
 

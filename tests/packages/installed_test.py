@@ -82,6 +82,7 @@ class Installed(unittest.TestCase):
                      "share/almanac/examples/haproxy.cfg", "share/almanac/examples/influxd-repair",
                      "share/almanac/examples/haproxy-drop-in.conf", "share/almanac/examples/almanac-haproxy",
                      "libexec/almanac/influxd-repair", "lib/systemd/system/influxd-repair.service",
+                     "lib/systemd/system/influxdb.service.d/almanac-repair.conf",
                      "share/almanac/monitoring/alerts.yml", "share/almanac/monitoring/dashboard.json"):
             self.assertTrue(os.path.getsize(self.path(path)) > 0, path)
         configuration = self.path("etc/influxdb/influxdb-meta.conf")

@@ -3,7 +3,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Removes the files that a power cut has left empty, and that would keep a data node from starting or from opening a
-# shard. Run it as the node's user before each start. It always exits with 0. See power_cuts.md in the manual.
+# shard. It also removes each tombstone file whose data file is gone, which could delete later points. Run it as the
+# node's user before each start. It always exits with 0. See power_cuts.md in the manual.
 #
 #   influxd-repair [CONFIG]    the default is /etc/influxdb/influxdb.conf
 #
@@ -40,7 +41,8 @@ has_only_first_log() {
   [[ -f $1/L0-00000001.tsl ]]
 }
 
-remove() { rm -f -- "$1" && log "removed $1, which had no content${2:+; $2}"; }
+# remove FILE REASON [ADVICE]
+remove() { rm -f -- "$1" && log "removed $1, $2${3:+; $3}"; }
 
 repair_index() {
   local partition manifest blank=()
@@ -54,7 +56,19 @@ repair_index() {
     fi
     blank+=("$partition/MANIFEST")
   done
-  for manifest in "${blank[@]}"; do remove "$manifest"; done
+  for manifest in "${blank[@]}"; do remove "$manifest" "which had no content"; done
+}
+
+# The node numbers a new data file after the shard's *.tsm files, and applies any tombstones of that name to it. It
+# deletes *.tsm.tmp and ignores *.tsm.bad, so neither reserves a name.
+remove_if_orphaned() {
+  local stem=${1%.tombstone} shard=${1%/*} found advice=''
+  [[ -f $1 && ${shard##*/} != *[!0-9]* && ${shard%/*} != */_series ]] || return
+  # A pattern reads only the directory, so it also finds a file that the disk cannot read.
+  found=("$stem".ts[m])
+  ((${#found[@]} == 0)) || return
+  [[ ! -e $stem.tsm.bad ]] || advice="if you recover ${stem##*/}.tsm.bad, its deleted points come back"
+  remove "$1" "whose data file is gone" "$advice"
 }
 
 if [[ -z $meta || -z $data ]]; then
@@ -73,8 +87,10 @@ if [[ -d $data ]]; then
     give_up "a process is using $data; stop the data node first"
   fi
   for index in "$data"/*/*/[0-9]*/index/; do repair_index "${index%/}"; done
+  for tombstones in "$data"/*/*/[0-9]*/*.tombstone; do remove_if_orphaned "$tombstones"; done
 fi
 if is_blank "$meta/client.json"; then
-  remove "$meta/client.json" "if \`influxd-ctl status\` reports this node as detached, run \`influxd-ctl add-data\` again"
+  remove "$meta/client.json" "which had no content" \
+    "if \`influxd-ctl status\` reports this node as detached, run \`influxd-ctl add-data\` again"
 fi
 exit 0
