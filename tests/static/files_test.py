@@ -47,7 +47,7 @@ class Files(unittest.TestCase):
             libraries = {each["name"]: each for each in sbom["components"] if each["type"] == "library"}
             linked = {each["ref"]: each["dependsOn"] for each in sbom["dependencies"]}
             self.assertEqual(set(linked["influxd-meta"]),
-                             {each["purl"] for name, each in libraries.items() if name not in ("expat", "re2", "abseil")})
+                             {libraries[name]["purl"] for name in libraries.keys() - {"expat", "re2", "abseil"}})
             self.assertIn(libraries["re2"]["purl"], linked["influxd-gateway"])
             self.assertIn(libraries["expat"]["purl"], linked["influxd-ctl"])
             self.assertNotIn(libraries["raft"]["purl"], linked["influxd-gateway"])
