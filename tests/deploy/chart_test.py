@@ -127,6 +127,14 @@ class Rendered(unittest.TestCase):
         self.assertEqual(render(FIXED, "scaling=null", "data.startDelaySeconds=null", "data.stopDelaySeconds=null",
                                 "helpers=null", "tls.enabled=null"), render(FIXED))
 
+    def test_a_gateway_can_write_only_in_the_data_directory_unless_that_was_moved(self):
+        def mounts(*settings):
+            pod = render(FIXED, "gateway.enabled=true", *settings)["StatefulSet", "x-data"]["spec"]["template"]["spec"]
+            return [(each["mountPath"], each.get("subPath"), each.get("readOnly", False))
+                    for each in pod["containers"][1]["volumeMounts"] if each["name"] == "data"]
+        self.assertEqual(mounts(), [("/var/lib/influxdb", None, True), ("/var/lib/influxdb/data", "data", False)])
+        self.assertEqual(mounts("data.env.INFLUXDB_DATA_DIR=/var/lib/influxdb/a"), [("/var/lib/influxdb", None, False)])
+
     def test_a_gateway_gets_its_nodes_settings_and_no_privilege(self):
         on = FIXED, "gateway.enabled=true"
         objects = render(*on, "zones.enabled=true", "data.env.A=b")

@@ -58,6 +58,7 @@ data:
   affinity: {}
   topologySpreadConstraints: []
   priorityClassName: ""
+  # For deletes, the node and its gateway must run as one user. So name a runAsUser here, unless your platform assigns one.
   podSecurityContext: {}
   securityContext: {}
   # Of the Service that takes writes and queries.

@@ -83,6 +83,8 @@ prepare() {
     retry ensure_account
     touch $prepared
   fi
+  # The gateway mounts this folder. The kubelet would give it the same mode, but root as its owner.
+  [ -d $volume/data ] || mkdir --mode="$(stat --format=%a $volume)" $volume/data
   exec "$BASH" "${0%/*}/index.sh" $tools $volume
 }
 

@@ -82,7 +82,7 @@
       containers:
         - name: data
           {{- include "almanac.container" .Values.data | nindent 10 }}
-          # The script removes the files that a power cut has left empty. An init container would miss a restart.
+          # The script removes harmful leftovers of a power cut or of a delete. An init container would miss a restart.
           command: [/run/tools/ld.so, --library-path, /run/tools, /run/tools/bash, /run/setup/start.sh, run, /run/tools,
                     /usr/bin/influxd, run, -config, /run/setup/influxdb.conf]
           # To open a repaired index, the node deletes a nonexistent file here, which fails on a read-only file system.
@@ -143,7 +143,13 @@
                   - while curl -sm 5 localhost:8090/metrics | grep -qx 'almanac_gateway_node_up 1'; do sleep 1; done
           resources: {{ dig "resources" (dict "requests" (dict "cpu" "250m" "memory" "256Mi")) $gateway | toJson }}
           volumeMounts:
+            # A delete writes tombstones in the node's [data] dir.
+            {{- if (.Values.data.env).INFLUXDB_DATA_DIR }}
+            - {name: data, mountPath: /var/lib/influxdb}
+            {{- else }}
             - {name: data, mountPath: /var/lib/influxdb, readOnly: true}
+            - {name: data, mountPath: /var/lib/influxdb/data, subPath: data}
+            {{- end }}
             - {name: setup, mountPath: /run/setup, readOnly: true}
             {{- include "almanac.tlsMount" . | nindent 12 }}
         {{- end }}
