@@ -156,7 +156,7 @@ class UsedHosts(kit.SiteTest):
                 with open(root / "etc/hosts", "r+") as file:
                     file.write(names)
             with self.unchanged("db1", "db2"):
-                output = self.follow("Replace a host")
+                output = self.follow("Replace it with Ansible", page="dead_host.md")
             self.assertEqual(output.count(f"now has the address {NEW_ADDRESS} for db3"), 2)
             self.wait_for_ok()
         self.assertEqual(self.members(), [THREE, THREE])
