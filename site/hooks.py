@@ -18,7 +18,7 @@ PARSER = importlib.import_module("markdown_it").MarkdownIt("commonmark").enable(
 #: One entry for each heading of each page, as theme/search.js reads them.
 SECTIONS: list[dict[str, Any]] = []
 #: The search multiplies a section's score by the weight of its part of the menu. The parts with tasks have 1.
-PART_WEIGHTS = {"Start": 0.7, "Reference": 0.55, "Internals": 0.25, "Develop": 0.25}
+PART_WEIGHTS = {"Evaluate": 0.7, "Reference": 0.55, "Internals": 0.25, "Develop": 0.25}
 #: For the changelog, and for pages outside the menu, such as the decisions.
 BACKGROUND_WEIGHT = 0.2
 

@@ -28,7 +28,7 @@ SEARCHES = {
     "install": "Install",
     "add data node": "Move shards and change data nodes: Add a data node",
     "remove meta server": "Run the meta servers: Remove a server",
-    "replace dead node": "Move shards and change data nodes: Replace a dead data node",
+    "replace dead node": "Replace a dead host",
     "disk full": "Troubleshooting: The disk is full",
     "renew cert": "Security: Renew a certificate",
     "enable ssl": "Security: Turn on TLS",
@@ -80,7 +80,8 @@ class Site(unittest.TestCase):
             self.assertEqual(menu(page), (["Internals", "Develop"], ["Almanac manual"]), page)
         for page in ("docs/index.html", "docs/backup.html", "search.html"):
             parts, other = menu(page)
-            self.assertEqual((parts[0], parts[-1], other), ("Start", "Reference", ["Notes for contributors"]), page)
+            self.assertEqual((parts[0], parts[-1], other), ("Essentials", "Reference", ["Notes for contributors"]),
+                             page)
 
     def test_the_page_of_the_api_has_every_route(self):
         page = (self.site / "docs/http_api.html").read_text()

@@ -1,6 +1,6 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""In an empty Debian 13, installs only the library as docs/client.md says, and runs the README's client against it.
+"""In an empty Debian 13, installs only the library as docs/client.md says, and runs that page's client against it.
 Another project then gets the library with FetchContent, and finds its objects in the compiler's cache."""
 import os
 import re
@@ -18,7 +18,7 @@ import fetch_content_test as fetching  # isort: skip
 
 ROOT = shell_blocks.ROOT
 PACKAGES, BUILD = shell_blocks.extract((ROOT / "docs/client.md").read_text(), "Install it from source")
-README = (ROOT / "README.md").read_text()
+WATCHER = (ROOT / "docs/client.md").read_text().partition("\n## Follow changes\n")[2]
 TOOLCHAIN = ROOT / "build/try_on/toolchain"
 CONSUMER = """cmake_minimum_required(VERSION 3.25)
 project(consumer CXX)
@@ -55,8 +55,8 @@ class ClientOnly(unittest.TestCase):
         self.shell(f"rm -rf /almanac /consumer /usr/local/*; export CXX={compiler}\n{BUILD.commands}")
 
     def use(self, compiler):
-        (self.root / "watch.cc").write_text(re.search(r"```cpp\n(.*?)```", README, re.S)[1])
-        self.shell(compiler + re.search(r"`c\+\+( .*?)`", README)[1])
+        (self.root / "watch.cc").write_text(re.search(r"```cpp\n(.*?)```", WATCHER, re.S)[1])
+        self.shell(compiler + re.search(r"`c\+\+( .*?)`", WATCHER)[1])
         (self.root / "CMakeLists.txt").write_text(CONSUMER)
         self.shell(f"CXX={compiler} cmake -B consumer; cmake --build consumer; consumer/consumer 2>&1 | grep usage:")
         output = self.root / "watch.log"

@@ -194,8 +194,8 @@ class Installed(unittest.TestCase):
             shell.run([block], {"PKG_CONFIG_PATH": environment["PKG_CONFIG_PATH"]})
             self.assertIn("example", harness.names_in(harness.state_of(node)))
 
-    def test_the_client_of_the_readme_follows_changes(self):
-        page = (shell_blocks.ROOT / "README.md").read_text()
+    def test_the_client_of_the_manual_follows_changes(self):
+        page = (shell_blocks.ROOT / "docs/client.md").read_text().partition("\n## Follow changes\n")[2]
         build = re.search(r"`(c\+\+ .*?)`", page)[1].replace(WARNINGS[0], " ".join(WARNINGS))
         with shell_blocks.shell({"c++": SETTINGS["compiler"]}) as shell, harness.Cluster(1) as cluster:
             node, = cluster.form().nodes
