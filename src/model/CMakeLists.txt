@@ -14,7 +14,7 @@ almanac_library(model
     events/describe_databases.cc events/describe_jobs.cc events/describe_nodes.cc events/describe_shards.cc events/describe_users.cc
     events/event.cc events/event_history.cc events/record.cc
     conditions/observations.cc apply/apply_observations.cc events/describe_observations.cc
-    conditions/doubts.cc apply/apply_doubts.cc conditions/gaps.cc apply/apply_gaps.cc
+    conditions/doubts.cc apply/apply_doubts.cc conditions/gaps.cc apply/apply_gaps.cc apply/apply_deletes.cc
     backups/restores.cc apply/apply_restore.cc apply/restore_rules.cc events/describe_restores.cc
     conditions/disks.cc apply/apply_disks.cc conditions/maintenance.cc apply/apply_maintenance.cc
     apply/apply_database_moves.cc apply/moving_groups.cc conditions/evidence.cc apply/evidence_rules.cc

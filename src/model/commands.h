@@ -18,6 +18,7 @@
 #include "base/strong_id.h"
 #include "model/access/access_commands.h"
 #include "model/backups/restore_commands.h"
+#include "model/conditions/delete_commands.h"
 #include "model/conditions/disks.h"
 #include "model/conditions/doubt_commands.h"
 #include "model/conditions/gap_commands.h"
@@ -421,7 +422,7 @@ using CommandVariant = std::variant<
     NoteLeader, NoteShards, GiveUpShards, RecordMerge, SetPlacementRule, SetHomes, RestorePlacement,
     SetMaintenance, RecordDisk, SettleCopies, HoldTask, MoveDatabase, PassLease, GrantQueries,
     ForgetRunner, NoteFiles, NoteProcess, NoteCopies, SetMinReplicas, SettleReplicas,
-    TruncateGroups, SetFreeSpace, NoteGaps>;
+    TruncateGroups, SetFreeSpace, NoteGaps, BeginDelete, DropEverywhere, NoteDeletes>;
 
 /// Any command. Copies and moves are defined in commands.cc: the standard library instantiates
 /// thousands of functions for those of so large a variant, in each file that uses them.

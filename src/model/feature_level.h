@@ -28,7 +28,7 @@ enum class FeatureLevel : std::uint32_t {
   kDoubts,         ///< Records of what copies may lack; NoteProcess.
   kCreates,        ///< A create without a policy changes no existing database; absences.
   kDefaults,       ///< The default rule and minimum, TruncateGroups, SetFreeSpace, NoteGaps.
-  kDeletes,        ///< The entries of 0.13.0.
+  kDeletes,        ///< delete_commands.h; SetMinReplicas for a database that is yet to come.
   kEnd,
 };
 

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/text/valid_utf8.h"
+#include "model/conditions/gaps.h"
 
 namespace almanac::store {
 namespace {
@@ -88,6 +89,7 @@ std::shared_ptr<const model::Cluster> RecoveredCluster(const model::Cluster& clu
   CHECK(members.members.size() == 1, "the node being recovered is not a recorded member");
   internal.members = model::Ref<model::MemberList>(std::move(members));
   internal.removals = model::Ref<model::RemovalJobs>();
+  model::ForgetNotedPorts(internal);
   return std::make_shared<const model::Cluster>(std::move(state), std::move(internal),
                                                 cluster.shard_index());
 }

@@ -9,6 +9,9 @@ namespace almanac::wire::data_node {
 std::string EncodeRequest(const WriteShardRequest& request) {
   return EncodeRequestRecord(RecordType::kWriteShard, request);
 }
+std::string EncodeRequest(const StatementRequest& request) {
+  return EncodeRequestRecord(RecordType::kStatement, request);
+}
 std::string EncodeRequest(const TaskStatementRequest& request) {
   return EncodeRequestRecord(RecordType::kTaskStatement, request);
 }
@@ -69,6 +72,10 @@ Result<ListShardsAnswer> DecodeListShardsAnswer(std::string_view message) {
 }
 Result<TaskStatementAnswer> DecodeTaskStatementAnswer(std::string_view message) {
   return DecodeAs<TaskStatementAnswer>(message, "list of queries");
+}
+
+Result<StatementRequest> DecodeStatementRequest(std::string_view message) {
+  return DecodeAs<StatementRequest>(message, "statement");
 }
 
 Result<PlainAnswer> DecodePlainAnswer(std::string_view message) {

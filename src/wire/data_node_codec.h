@@ -25,6 +25,7 @@ inline constexpr char kHeaderByte = 2;
 /// Record types. Each answer's number is one above its request's.
 enum class RecordType : std::uint8_t {
   kWriteShard = 1,
+  kStatement = 3,
   kTaskStatement = 5,
   kMeasurementNames = 7,
   kIteratorCost = 23,
@@ -36,6 +37,7 @@ enum class RecordType : std::uint8_t {
   kJoinCluster = 39,
   kLeaveCluster = 41,
   kRemoveHintedHandoff = 43,
+  kDeleteOrder = 101,  ///< Only a gateway knows it; see delete_orders.h.
 };
 [[nodiscard]] constexpr std::uint8_t AnswerType(RecordType request) {
   return static_cast<std::uint8_t>(static_cast<std::uint8_t>(request) + 1);
@@ -57,6 +59,12 @@ struct WriteShardAnswer {
   std::int32_t code = 0;  ///< 0 is success.
   std::string message;
   friend bool operator==(const WriteShardAnswer&, const WriteShardAnswer&) = default;
+};
+
+/// A DELETE or DROP for this node alone. It has a WriteShardAnswer.
+struct StatementRequest {
+  std::string statement;
+  std::string database;
 };
 
 /// A statement for the node's own list of queries, such as SHOW QUERIES.
@@ -92,12 +100,13 @@ struct IteratorCostAnswer {
   std::optional<Cost> cost;
 };
 
-/// Asks for the type of one field in one shard. Both names are unescaped.
+/// Asks for the type of one field in some shards. Both names are unescaped.
 struct MapTypeRequest {
   struct Measurement {
     std::string name;
+    std::optional<std::string> regex{};  ///< In place of the name.
   };
-  ShardId shard;
+  std::vector<ShardId> shards;
   Measurement measurement;
   std::string field;
 };
@@ -180,6 +189,7 @@ struct PlainAnswer {
 
 // Requests as they go out, record head included.
 [[nodiscard]] std::string EncodeRequest(const WriteShardRequest& request);
+[[nodiscard]] std::string EncodeRequest(const StatementRequest& request);
 [[nodiscard]] std::string EncodeRequest(const TaskStatementRequest& request);
 [[nodiscard]] std::string EncodeRequest(const MeasurementNamesRequest& request);
 [[nodiscard]] std::string EncodeRequest(const IteratorCostRequest& request);
@@ -205,6 +215,7 @@ struct PlainAnswer {
 [[nodiscard]] Result<MapTypeAnswer> DecodeMapTypeAnswer(std::string_view message);
 [[nodiscard]] Result<TaskStatementAnswer> DecodeTaskStatementAnswer(std::string_view message);
 [[nodiscard]] Result<WriteShardAnswer> DecodeWriteShardAnswer(std::string_view message);
+[[nodiscard]] Result<StatementRequest> DecodeStatementRequest(std::string_view message);
 [[nodiscard]] Result<PlainAnswer> DecodePlainAnswer(std::string_view message);
 
 }  // namespace almanac::wire::data_node

@@ -26,7 +26,7 @@ TEST(DataNodeCodec, WritesTheProtocolsExamples) {
 }
 
 TEST(DataNodeCodec, AsksWhetherANameIsAField) {
-  EXPECT_EQ(HexEncode(EncodeRequest(MapTypeRequest{ShardId(300), {"m"}, "v"})),
+  EXPECT_EQ(HexEncode(EncodeRequest(MapTypeRequest{{ShardId(300)}, {"m"}, "v"})),
             "1b000000000000000b08ac0212031a016d1a0176");
   EXPECT_EQ(DecodeMapTypeAnswer(Head("0801")).value().type, MapTypeAnswer::kFloat);
   EXPECT_EQ(DecodeMapTypeAnswer(Head("0807")).value().type, MapTypeAnswer::kTag);

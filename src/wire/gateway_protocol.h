@@ -52,37 +52,10 @@ inline constexpr std::string_view kDamagedWritesHeader = "Almanac-Damaged-Writes
 /// The numbers in a header's value. It is empty if any word is no number.
 [[nodiscard]] std::vector<std::uint64_t> ParseHeaderNumbers(std::string_view text);
 
-/// A gateway adds this header to each request for a verdict. The value is a DeleteReport.
-inline constexpr std::string_view kDeletesHeader = "Almanac-Deletes";
-
-/// The DELETE and DROP statements that have passed a gateway, and that the leader has yet to
-/// record.
-struct DeleteReport {
-  struct Entry {
-    std::string database{};  ///< Empty, with a `shard` of 0: any database.
-    std::uint64_t shard = 0;
-    std::chrono::milliseconds age{};  ///< Since the last one has ended.
-    bool is_running = false;
-
-    friend bool operator==(const Entry&, const Entry&) = default;
-  };
-
-  std::uint64_t process = 0;  ///< Differs for each start of the gateway.
-  std::chrono::milliseconds uptime{};
-  std::uint64_t sequence = 0;  ///< Rises when a statement begins or ends.
-  std::uint64_t guard = 0;     ///< The id of the last DeleteGuard that the gateway has got.
-  std::vector<Entry> entries{};
-
-  friend bool operator==(const DeleteReport&, const DeleteReport&) = default;
-};
-[[nodiscard]] std::string FormatDeleteReport(const DeleteReport& report);
-[[nodiscard]] std::optional<DeleteReport> ParseDeleteReport(std::string_view text);
-
-/// The databases to which the leader is about to write. A DELETE in one of them fails.
-struct DeleteGuard {
-  std::uint64_t id = 0;
-  std::vector<std::string> databases{};  ///< In a verdict, they are hexadecimal.
-};
+/// A gateway adds this header to its requests for a verdict after its TCP port has passed deletes,
+/// which the leader never sends there. The value has a word for each database: a dash, and its name
+/// in hexadecimal. The empty name stands for all.
+inline constexpr std::string_view kUnorderedDeletesHeader = "Almanac-Unordered-Deletes";
 
 /// A gateway adds this header to its requests for a verdict if its node keeps idle connections for
 /// too long; see server::NodeConfig::has_long_pool().
@@ -121,6 +94,7 @@ struct QueryRoutes {
   std::vector<RouteNode> nodes{};
   std::map<std::string, DatabaseRoute, std::less<>> databases{};  ///< Those that have shards.
   std::vector<std::string> monitors{};  ///< The users with the permission Monitor, without admins.
+  bool drives_deletes = false;          ///< Otherwise a gateway gives deletes to its node.
 };
 
 /// A new leader sends a request with this header to each node that has a gateway. The value is its

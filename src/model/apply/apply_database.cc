@@ -38,7 +38,7 @@ RetentionPolicySpec AutoCreatedPolicy(const Draft& draft) {
 Outcome ApplyTo(Draft& draft, const CreateDatabase& command, const EntryContext& entry) {
   if (command.name.empty()) return Rejected(text::kDatabaseNameRequired);
   if (command.name.size() > limits::kNameBytesMax) return Rejected(text::kNameTooLong);
-  if (Outcome free = CheckNotBeingRestored(draft, command.name); !free.ok()) return free;
+  if (Outcome free = CheckNameIsFree(draft, command.name); !free.ok()) return free;
   NamedList<Database>& databases = draft.state.databases;
   std::optional<Ordinal> place = databases.OrdinalOf(command.name);
   if (place && !command.retention_policy &&

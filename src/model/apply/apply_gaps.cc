@@ -31,7 +31,8 @@ void ReplaceInGaps(std::vector<Item>& items, const std::vector<Item>& changes) {
   items = std::move(merged);
 }
 
-void StoreDeletions(Gaps& gaps, std::vector<Deletion> deletions) {
+void StoreDeletions(Gaps& gaps, std::vector<Deletion> deletions, ShardId last_shard) {
+  for (Deletion& each : deletions) each.last_shard = last_shard;
   std::erase_if(deletions,
                 [&](const Deletion& each) { return each.time <= gaps.DeletedAt(each.database); });
   std::ranges::stable_sort(deletions, {}, &Deletion::time);
@@ -44,7 +45,7 @@ void StoreDeletions(Gaps& gaps, std::vector<Deletion> deletions) {
     return !each.database.empty() && each.time <= folded;
   });
   if (gaps.DeletedAt("") != 0)
-    ReplaceInGaps(gaps.deletions, {{"", std::max(gaps.DeletedAt(""), folded)}});
+    ReplaceInGaps(gaps.deletions, {{"", std::max(gaps.DeletedAt(""), folded), last_shard}});
 }
 
 void StoreResults(Gaps& gaps, std::vector<ResultGap> changes) {
@@ -63,7 +64,8 @@ void StoreResults(Gaps& gaps, std::vector<ResultGap> changes) {
 
 Outcome ApplyTo(Draft& draft, const NoteGaps& command, const EntryContext& /*entry*/) {
   Gaps gaps = GapsOf(draft.internal);
-  StoreDeletions(gaps, command.deletions);
+  const bool notes_shards = draft.internal.feature_level >= FeatureLevel::kDeletes;
+  StoreDeletions(gaps, command.deletions, notes_shards ? draft.state.max_shard_id : ShardId());
   ReplaceInGaps(gaps.nodes, command.nodes);
   std::erase_if(gaps.nodes, [&](const NodeTimes& each) {
     return FindDataNode(draft.state, each.node) == nullptr;
@@ -98,6 +100,7 @@ void NoteGapsOfCommand(const Cluster& before, Draft& after, const Command& comma
     noted.results.push_back({.from = since, .until = now, .opened_at = now});
   }
   if (!noted.empty()) static_cast<void>(ApplyTo(after, noted, entry));
+  if (before.feature_level() >= FeatureLevel::kDeletes) FollowDeletes(after, command, entry);
 }
 
 }  // namespace almanac::model

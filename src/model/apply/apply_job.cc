@@ -17,6 +17,7 @@
 #include "model/apply/evidence_rules.h"
 #include "model/apply/job_rules.h"
 #include "model/conditions/evidence.h"
+#include "model/conditions/gaps.h"
 #include "model/jobs/move_tasks.h"
 #include "model/jobs/shard_jobs.h"
 
@@ -267,6 +268,10 @@ Outcome ApplyTo(Draft& draft, const AdvanceTask& command, const EntryContext& en
     return Rejected("the task is being undone");
   }
   if (command.to == command.from) return {};
+  if (task.step == TaskStep::kQueued && command.to != TaskStep::kFinished &&
+      GapsOf(draft.internal).FindRunning(task.shard) != nullptr) {
+    return Rejected("a delete is running in the shard");
+  }
   if (command.owners) {
     // Earlier levels took the drop of an absent source for a merge too.
     const bool is_merged =

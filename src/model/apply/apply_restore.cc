@@ -15,6 +15,7 @@
 #include "model/apply/derived_grants.h"
 #include "model/apply/restore_rules.h"
 #include "model/backups/restores.h"
+#include "model/conditions/gaps.h"
 #include "model/events/event.h"
 
 namespace almanac::model {
@@ -193,7 +194,12 @@ void RecordDoubts(Restores& restores, const RecordBackup& command) {
 
 }  // namespace
 
-Outcome CheckNotBeingRestored(const Draft& draft, const std::string& database) {
+Outcome CheckNameIsFree(const Draft& draft, const std::string& database) {
+  for (const PendingDrop& drop : GapsOf(draft.internal).drops) {
+    if (drop.holds_name && drop.database == database)
+      return Rejected("database \"" + database +
+                      "\" is being dropped; repeat this when that has ended");
+  }
   const OpenRestore* restore = RestoresOf(draft.internal).FindByDatabase(database);
   if (restore == nullptr) return {};
   return Rejected("database \"" + database + "\" is being restored; finish that restore, or run " +

@@ -35,6 +35,7 @@ bool CanTakeShardsAway(const Command& command) {
     case DeleteDataNode::kType:
     case DeleteShardGroup::kType:
     case DropDatabase::kType:
+    case DropEverywhere::kType:
     case DropRetentionPolicy::kType:
     case DropShard::kType:
     case GiveUpShards::kType:

@@ -108,6 +108,11 @@ Outcome NoteRestoredShards(Draft& draft, const std::vector<ShardNote>& notes,
 void UpdateJoinDoubt(Draft& draft, ShardTask& task, const EntryContext& entry);
 
 // apply_gaps.cc
+Outcome ApplyTo(Draft& draft, const BeginDelete& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const DropEverywhere& command, const EntryContext& entry);
+Outcome ApplyTo(Draft& draft, const NoteDeletes& command, const EntryContext& entry);
+/// Takes what a successful command has removed out of the record of deletes.
+void FollowDeletes(Draft& after, const Command& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const NoteGaps& command, const EntryContext& entry);
 /// Records what only this entry can tell: the database of a dropped shard, and the skipped runs of
 /// the continuous queries.
@@ -138,8 +143,8 @@ Outcome ApplyTo(Draft& draft, const FinishRestore& command, const EntryContext& 
 Outcome ApplyTo(Draft& draft, const AbortRestore& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const RecordBackup& command, const EntryContext& entry);
 Outcome ApplyTo(Draft& draft, const RecordMerge& command, const EntryContext& entry);
-/// Rejects a name that an open restore has reserved.
-Outcome CheckNotBeingRestored(const Draft& draft, const std::string& database);
+/// Rejects a name that an open restore has reserved, or that a DROP still holds.
+Outcome CheckNameIsFree(const Draft& draft, const std::string& database);
 /// After SetData: keeps the reservations of open restores, or rejects metadata that breaks one.
 Outcome KeepRestores(Draft& draft);
 

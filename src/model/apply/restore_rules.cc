@@ -107,7 +107,7 @@ Outcome CheckRestoredDatabases(const Draft& draft, const std::vector<RestoredDat
     if (draft.state.databases.Find(database.name) != nullptr) {
       return RestoreRejected(RestoreRejection::kConflict, subject + " already exists");
     }
-    if (Outcome free = CheckNotBeingRestored(draft, database.name); !free.ok()) {
+    if (Outcome free = CheckNameIsFree(draft, database.name); !free.ok()) {
       return RestoreRejected(RestoreRejection::kConflict, std::move(free.error));
     }
   }

@@ -86,7 +86,7 @@ Outcome AddRestoredDatabases(Draft& draft, const PublicState& stale) {
     if (!is_restored) {
       return RefuseRestore(database, "has no shards, so it cannot be told from a dropped database");
     }
-    if (Outcome free = CheckNotBeingRestored(draft, database.name); !free.ok()) return free;
+    if (Outcome free = CheckNameIsFree(draft, database.name); !free.ok()) return free;
     state.databases.Append(database);
     if (Outcome granted = GrantOnNewDatabase(draft, database.name); !granted.ok()) return granted;
   }

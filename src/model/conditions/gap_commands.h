@@ -17,10 +17,11 @@
 
 namespace almanac::model {
 
-/// The last DELETE or DROP in a database had ended by this time.
+/// The latest time at which a DELETE or DROP without a RecordedDelete may have run in a database.
 struct Deletion {
   std::string database{};  ///< Empty: one may have run in any database.
   std::int64_t time = 0;
+  ShardId last_shard{};  ///< From level 14 on, Apply() notes the newest shard of that time.
 
   friend bool operator==(const Deletion&, const Deletion&) = default;
 };
@@ -36,13 +37,13 @@ struct Separation {
 /// What the record has taken in of one data node's past. A time that is not known is 0.
 struct NodeTimes {
   NodeId node{};
-  std::uint64_t gateway = 0;       ///< The process that last reported the node's deletes, or 0.
-  std::int64_t watched_since = 0;  ///< When that process started.
-  std::int64_t silent_since = 0;   ///< Not 0 while the node runs without such reports.
-  std::int64_t started = 0;        ///< Of the node's process, by its own clock.
-  std::int64_t alive_at = 0;       ///< A recent time at which that process took writes.
-  std::uint64_t failed_runs = 0;   ///< Of continuous queries, in that process.
-  std::int64_t left_at = 0;        ///< These two are from its Absence.
+  std::uint64_t gateway = 0;  ///< These three are only stored. Servers of 0.12.0 set them.
+  std::int64_t watched_since = 0;
+  std::int64_t silent_since = 0;
+  std::int64_t started = 0;       ///< Of the node's process, by its own clock.
+  std::int64_t alive_at = 0;      ///< A recent time at which that process took writes.
+  std::uint64_t failed_runs = 0;  ///< Of continuous queries, in that process.
+  std::int64_t left_at = 0;       ///< These two are from its Absence.
   std::int64_t returned_at = 0;
   std::int64_t owed_since = 0;  ///< The start of its absences since it last had all its handoff.
   std::int64_t settled_at = 0;  ///< When that handoff had arrived.

@@ -66,7 +66,8 @@ using SilentCommands =
     std::tuple<DeleteNode, UpdateNode, RemovePeer, CreateShardGroup, DeleteShardGroup,
                PruneShardGroups, RegisterMember, ForgetMember, ConfirmMemberOut, AcquireLease,
                RaiseFeatureLevel, ReorderMetaNodes, SetBarrier, ForgetCopies, RefillReplica,
-               HoldRestore, RecordVerdicts, HoldTask, ForgetRunner, SettleReplicas, SetFreeSpace>;
+               HoldRestore, RecordVerdicts, HoldTask, ForgetRunner, SettleReplicas, SetFreeSpace,
+               NoteDeletes>;
 
 // describe_databases.cc
 void Describe(EventScope& scope, const CreateDatabase& command);
@@ -107,6 +108,8 @@ void DescribeAllNodes(EventScope& scope);
 
 // describe_shards.cc
 void Describe(EventScope& scope, const DropShard& command);
+void Describe(EventScope& scope, const BeginDelete& command);
+void Describe(EventScope& scope, const DropEverywhere& command);
 void Describe(EventScope& scope, const TruncateShardGroups& command);
 void Describe(EventScope& scope, const TruncateGroups& command);
 void Describe(EventScope& scope, const CopyShardOwner& command);

@@ -148,7 +148,7 @@ void Describe(EventScope& scope, const NoteGaps& command) {
       named.insert(event->database);
     }
   }
-  for (const auto& [database, time] : command.deletions) {
+  for (const auto& [database, time, last_shard] : command.deletions) {
     if (time <= GapsOf(scope.before).DeletedAt(database)) continue;
     if (!named.insert(EventText(database)).second) continue;
     scope.Add(kDelete, database, "",

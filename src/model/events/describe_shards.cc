@@ -35,6 +35,16 @@ void Describe(EventScope& scope, const DropShard& command) {
   DescribeShard(scope, "shard.drop", command.id, "");
 }
 
+void Describe(EventScope& scope, const BeginDelete& command) {
+  scope.Add("points.delete", command.statement.database, command.object, command.detail);
+}
+
+void Describe(EventScope& scope, const DropEverywhere& command) {
+  if (command.shard != ShardId()) return Describe(scope, DropShard{command.shard});
+  if (command.policy.empty()) return Describe(scope, DropDatabase{command.database});
+  Describe(scope, DropRetentionPolicy{command.database, command.policy});
+}
+
 void Describe(EventScope& scope, const CopyShardOwner& command) {
   DescribeShard(scope, "shard.add-owner", command.id, OwnerText(command.node_id));
 }

@@ -330,6 +330,28 @@ void Read(Line& l, NoteGaps& c) {
                          l.Time("until"), static_cast<ResultGapStage>(*stage)});
   }
 }
+void Read(Line& l, BeginDelete& c) {
+  c = {{l.Number("id"), l.Text("db"), l.Texts("measurement"), l.Time("first"), l.Time("last")}};
+  for (const std::string& id : l.Texts("shard")) c.statement.shards.emplace_back(ParseNumber(id));
+}
+void Read(Line& l, DropEverywhere& c) {
+  c = {l.Number("id"), l.Text("db"), l.MaybeText("rp").value_or(""),
+       ShardId(l.NumberOr("shard", 0))};
+}
+/// The id is a delete's with stage=, and otherwise a drop's.
+void Read(Line& l, NoteDeletes& c) {
+  if (const auto stage = l.MaybeNumber("stage")) {
+    c.deletes = {{l.Number("id"), static_cast<DeleteStage>(*stage)}};
+    for (const std::string& id : l.Texts("shard"))
+      c.deletes[0].unequal.emplace_back(ParseNumber(id));
+  } else if (const auto drop = l.MaybeNumber("id")) {
+    c.drops = {{*drop}};
+    for (const std::string& id : l.Texts("node")) c.drops[0].cleared.emplace_back(ParseNumber(id));
+  }
+  for (const std::string& id : l.Texts("guarded"))
+    c.ports.push_back({NodeId(ParseNumber(id)), true});
+  for (const std::string& id : l.Texts("open")) c.ports.push_back({NodeId(ParseNumber(id)), false});
+}
 /// Changes one copy. in=INDEX is the entry that opened the doubt to close. With epoch=, the line
 /// describes a NoteFiles too.
 /// With absent=NODE, it instead records an absence, with a debt for each sender=NODE.

@@ -236,6 +236,22 @@ void DumpDisksAndMaintenance(const Cluster& cluster, std::vector<std::string>& l
   for (const Deletion& each : GapsOf(cluster).deletions) {
     lines.push_back("deleted" + Shown("db", each.database) + " time=" + FormatTime(each.time));
   }
+  for (const RecordedDelete& each : GapsOf(cluster).deletes) {
+    std::string line = "delete" + Shown("id", each.id) + Shown("db", each.database) +
+                       " first=" + FormatTime(each.first) + " last=" + FormatTime(each.last) +
+                       Shown("stage", static_cast<std::uint64_t>(each.stage));
+    for (const std::string& name : each.measurements) line += Shown("measurement", name);
+    for (const ShardId shard : each.shards) line += Shown("shard", shard.value());
+    lines.push_back(line);
+  }
+  for (const PendingDrop& each : GapsOf(cluster).drops) {
+    std::string line = "drop" + Shown("id", each.id) + Shown("db", each.database);
+    for (const ShardId shard : each.shards) line += Shown("shard", shard.value());
+    for (const NodeId node : each.nodes) line += Shown("node", node.value());
+    lines.push_back(line + (each.is_running ? " running=true" : ""));
+  }
+  for (const NotedPort& each : GapsOf(cluster).ports)
+    lines.push_back("port" + Shown(each.is_guarded ? "guarded" : "open", each.node.value()));
   for (const ResultGap& gap : GapsOf(cluster).results) {
     lines.push_back("gap" + Shown("id", gap.id) + Shown("db", gap.database) +
                     Shown("query", gap.query) + " from=" + FormatTime(gap.from) + " until=" +

@@ -25,6 +25,13 @@ struct Layout<data_node::WriteShardRequest> {
 };
 
 template <>
+struct Layout<data_node::StatementRequest> {
+  using T = data_node::StatementRequest;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "Statement", &T::statement), Required(2, "Database", &T::database)};
+};
+
+template <>
 struct Layout<data_node::TaskStatementRequest> {
   using T = data_node::TaskStatementRequest;
   static constexpr auto kRows = std::tuple{Required(1, "Statement", &T::statement)};
@@ -80,14 +87,15 @@ struct Layout<data_node::IteratorCostAnswer> {
 template <>
 struct Layout<data_node::MapTypeRequest::Measurement> {
   using T = data_node::MapTypeRequest::Measurement;
-  static constexpr auto kRows = std::tuple{Required(3, "Name", &T::name)};
+  static constexpr auto kRows =
+      std::tuple{Required(3, "Name", &T::name), Optional(4, "Regex", &T::regex)};
 };
 
 template <>
 struct Layout<data_node::MapTypeRequest> {
   using T = data_node::MapTypeRequest;
   static constexpr auto kRows =
-      std::tuple{Required(1, "ShardIDs", &T::shard), Required(2, "Measurement", &T::measurement),
+      std::tuple{Repeated(1, "ShardIDs", &T::shards), Required(2, "Measurement", &T::measurement),
                  Required(3, "Field", &T::field)};
 };
 

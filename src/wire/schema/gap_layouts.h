@@ -26,7 +26,8 @@ template <>
 struct Layout<model::Deletion> {
   using T = model::Deletion;
   static constexpr auto kRows =
-      std::tuple{Required(1, "database", &T::database), Required(2, "time", &T::time)};
+      std::tuple{Required(1, "database", &T::database), Required(2, "time", &T::time),
+                 Defaulted(3, "last_shard", &T::last_shard)};
 };
 
 template <>
@@ -113,12 +114,88 @@ struct Layout<model::NoteGaps> {
 };
 
 template <>
+struct Value<model::DeleteStage> : Varint<model::DeleteStage> {};
+
+template <>
+struct Layout<model::RecordedDelete> {
+  using T = model::RecordedDelete;
+  static constexpr auto kRows = std::tuple{Required(1, "id", &T::id),
+                                           Required(2, "database", &T::database),
+                                           Repeated(3, "measurements", &T::measurements),
+                                           Required(4, "first", &T::first),
+                                           Required(5, "last", &T::last),
+                                           Required(6, "stage", &T::stage),
+                                           Required(7, "at", &T::at),
+                                           Required(8, "last_shard", &T::last_shard),
+                                           Repeated(9, "shards", &T::shards)};
+};
+
+template <>
+struct Layout<model::PendingDrop> {
+  using T = model::PendingDrop;
+  static constexpr auto kRows = std::tuple{Required(1, "id", &T::id),
+                                           Required(2, "database", &T::database),
+                                           Repeated(3, "shards", &T::shards),
+                                           Repeated(4, "nodes", &T::nodes),
+                                           Required(5, "holds_name", &T::holds_name),
+                                           Required(6, "is_running", &T::is_running)};
+};
+
+template <>
+struct Layout<model::NotedPort> {
+  using T = model::NotedPort;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "node", &T::node), Required(2, "is_guarded", &T::is_guarded)};
+};
+
+template <>
+struct Layout<model::BeginDelete> {
+  using T = model::BeginDelete;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "statement", &T::statement), Required(2, "object", &T::object),
+                 Required(3, "detail", &T::detail)};
+};
+
+template <>
+struct Layout<model::DropEverywhere> {
+  using T = model::DropEverywhere;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "id", &T::id), Required(2, "database", &T::database),
+                 Required(3, "policy", &T::policy), Required(4, "shard", &T::shard)};
+};
+
+template <>
+struct Layout<model::DeleteProgress> {
+  using T = model::DeleteProgress;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "id", &T::id), Required(2, "stage", &T::stage),
+                 Repeated(3, "unequal", &T::unequal)};
+};
+
+template <>
+struct Layout<model::DropProgress> {
+  using T = model::DropProgress;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "id", &T::id), Repeated(2, "cleared", &T::cleared)};
+};
+
+template <>
+struct Layout<model::NoteDeletes> {
+  using T = model::NoteDeletes;
+  static constexpr auto kRows =
+      std::tuple{Repeated(1, "deletes", &T::deletes), Repeated(2, "drops", &T::drops),
+                 Repeated(3, "ports", &T::ports)};
+};
+
+template <>
 struct Layout<model::Gaps> {
   using T = model::Gaps;
   static constexpr auto kRows =
       std::tuple{Repeated(1, "deletions", &T::deletions), Repeated(2, "nodes", &T::nodes),
                  Repeated(3, "copies", &T::copies),       Repeated(4, "queries", &T::queries),
-                 Repeated(5, "results", &T::results),     Required(6, "last_id", &T::last_id)};
+                 Repeated(5, "results", &T::results),     Required(6, "last_id", &T::last_id),
+                 Repeated(7, "deletes", &T::deletes),     Repeated(8, "drops", &T::drops),
+                 Repeated(9, "ports", &T::ports)};
 };
 
 }  // namespace almanac::wire
