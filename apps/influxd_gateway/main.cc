@@ -168,6 +168,12 @@ Status Serve(const Flags& flags, const sigset_t& signals) {
   for (const std::string& leak : options->config.FindLeaks()) {
     log::Warn("The data node's configuration is unsafe", {{"warning", leak}});
   }
+  if (options->config.limits_buckets) {
+    log::Warn("A query with GROUP BY time() and no lower time bound can silently return nothing",
+              {{"advice",
+                "remove [coordinator] max-select-buckets on the data node; see "
+                "docs/sizing.md#heavy-queries"}});
+  }
   if (options->config.has_long_pool()) {
     log::Warn("After the restart of another gateway, queries through this node can return nothing",
               {{"advice", "set [coordinator] pool-max-idle-time = \"2s\" on the data node"}});

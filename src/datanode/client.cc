@@ -319,7 +319,11 @@ Result<bool> Client::KnowsDatabase(const std::string& address, const std::string
 Result<std::optional<tsm::ValueType>> Client::TypeOfField(const std::string& address, ShardId shard,
                                                           std::string_view measurement,
                                                           std::string_view field) const {
-  const dn::MapTypeRequest request{shard, {std::string(measurement)}, std::string(field)};
+  return TypeOfField(address, {{shard}, {std::string(measurement)}, std::string(field)});
+}
+
+Result<std::optional<tsm::ValueType>> Client::TypeOfField(const std::string& address,
+                                                          const dn::MapTypeRequest& request) const {
   const auto answer = Ask(address, dn::EncodeRequest(request), kSilenceMax, Failures::kPlain)
                           .and_then(dn::DecodeMapTypeAnswer);
   if (!answer && kept_) kept_->Close({address, dn::RecordType::kMapType});
@@ -341,11 +345,31 @@ Result<std::uint64_t> Client::CountIndexedSeries(const std::string& address, Sha
   return cost->series;
 }
 
-Result<std::vector<RunningDelete>> Client::ListDeletes(const std::string& address) const {
+Status Client::RunDelete(const std::string& address, const std::string& database,
+                         const std::string& statement, Duration patience) const {
+  return Ask(address, dn::EncodeRequest(dn::StatementRequest{statement, database}), patience,
+             Failures::kPlain)
+      .and_then(dn::DecodeWriteShardAnswer)
+      .and_then([&](const dn::WriteShardAnswer& answer) {
+        return answer.code == 0 ? Status() : StatusOf(answer.message, address);
+      });
+}
+
+Result<std::string> Client::ListQueries(const std::string& address) const {
   const dn::TaskStatementRequest request{"SHOW QUERIES"};
   return Ask(address, dn::EncodeRequest(request), kBarrierPatience, Failures::kPlain)
       .and_then(dn::DecodeTaskStatementAnswer)
-      .and_then([](const auto& answer) { return ParseRunningDeletes(answer.result_json); });
+      .transform([](dn::TaskStatementAnswer answer) { return std::move(answer.result_json); });
+}
+
+Result<bool> Client::IsComputingFrom(const std::string& address,
+                                     const std::string& database) const {
+  return ListQueries(address).and_then(
+      [&](const std::string& json) { return ListsSelectInto(json, database); });
+}
+
+Result<std::vector<RunningDelete>> Client::ListDeletes(const std::string& address) const {
+  return ListQueries(address).and_then(ParseRunningDeletes);
 }
 
 Result<bool> Client::IsRunningDelete(const std::string& address) const {

@@ -103,6 +103,22 @@ class Client final : public DataNodeRpc {
                                                                   ShardId shard,
                                                                   std::string_view measurement,
                                                                   std::string_view field) const;
+  /// The same for several shards and measurements. A node prefers a field to a tag.
+  [[nodiscard]] Result<std::optional<tsm::ValueType>> TypeOfField(
+      const std::string& address, const wire::data_node::MapTypeRequest& request) const;
+  /// Runs a DELETE or DROP on that node alone. It waits even for a frozen node, which would still
+  /// run the statement. kRejected: the statement has failed.
+  [[nodiscard]] Status RunDelete(const std::string& address, const std::string& database,
+                                 const std::string& statement, Duration patience) const;
+  /// Sends a record of wire/delete_orders.h to the node's gateway, and returns the answer's
+  /// message.
+  [[nodiscard]] Result<std::string> OrderGateway(const std::string& address,
+                                                 std::string_view record, Duration patience) const {
+    return Ask(address, record, patience, Failures::kPlain);
+  }
+  /// Whether the node runs a SELECT INTO, such as a continuous query, that may read the database.
+  [[nodiscard]] Result<bool> IsComputingFrom(const std::string& address,
+                                             const std::string& database) const;
   /// How many series the shard's index has; 0 if the node lacks the shard. With the inmem index,
   /// the count covers the whole database. Its cost grows with the series, so its deadline grows
   /// with the `expected` number.
@@ -149,6 +165,8 @@ class Client final : public DataNodeRpc {
   [[nodiscard]] Status Command(const std::string& address, std::string_view record,
                                Duration patience, Failures failures,
                                const Await& await = nullptr) const;
+  /// The JSON of SHOW QUERIES.
+  [[nodiscard]] Result<std::string> ListQueries(const std::string& address) const;
   /// AwaitResponse() for up to `patience`. `address` must outlive the result.
   [[nodiscard]] Await WhileAlive(const std::string& address, Duration patience) const;
   [[nodiscard]] Status Write(const std::string& address,

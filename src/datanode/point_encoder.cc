@@ -65,6 +65,11 @@ std::string KeyParts::Measurement() const {
   return UnescapeName(TakeUntil(',', &rest));
 }
 
+std::string KeyParts::QueriedMeasurement() const {
+  std::string_view rest = series;
+  return UnescapeName(TakeUntil(',', &rest), ", ");
+}
+
 std::vector<std::pair<std::string_view, std::string_view>> KeyParts::Tags() const {
   std::vector<std::pair<std::string_view, std::string_view>> tags;
   std::string_view rest = series;
@@ -78,11 +83,11 @@ std::vector<std::pair<std::string_view, std::string_view>> KeyParts::Tags() cons
   return tags;
 }
 
-std::string UnescapeName(std::string_view escaped) {
+std::string UnescapeName(std::string_view escaped, std::string_view specials) {
   std::string name;
   for (std::size_t i = 0; i < escaped.size(); ++i) {
-    const bool is_escape = escaped[i] == '\\' && i + 1 < escaped.size() &&
-                           kNameSpecials.find(escaped[i + 1]) != std::string_view::npos;
+    const bool is_escape =
+        escaped[i] == '\\' && i + 1 < escaped.size() && specials.contains(escaped[i + 1]);
     if (!is_escape) name += escaped[i];
   }
   return name;

@@ -27,12 +27,15 @@ struct KeyParts {
   [[nodiscard]] static KeyParts Of(std::string_view key);
   /// Without escapes.
   [[nodiscard]] std::string Measurement() const;
+  /// The name by which queries read the series. It differs from the above for `\=` and `\"`.
+  [[nodiscard]] std::string QueriedMeasurement() const;
   /// The keys and values, with their escapes.
   [[nodiscard]] std::vector<std::pair<std::string_view, std::string_view>> Tags() const;
 };
 
-/// For the name of a measurement or a tag.
-[[nodiscard]] std::string UnescapeName(std::string_view escaped);
+/// For the name of a measurement or a tag. It removes the backslash before each of `specials`.
+[[nodiscard]] std::string UnescapeName(std::string_view escaped,
+                                       std::string_view specials = ", =\"");
 
 /// Whether it is a measurement followed by `,key=value` pairs. A node does not check that.
 [[nodiscard]] bool IsSeriesKey(std::string_view series);

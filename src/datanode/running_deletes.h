@@ -25,5 +25,7 @@ struct RunningDelete {
 /// Includes killed queries, because a kill does not interrupt a delete. Fails with kCorrupt unless
 /// `json` is an object.
 [[nodiscard]] Result<std::vector<RunningDelete>> ParseRunningDeletes(std::string_view json);
+/// Whether the same list has a SELECT INTO that runs in the database, or has its name.
+[[nodiscard]] Result<bool> ListsSelectInto(std::string_view json, std::string_view database);
 
 }  // namespace almanac::datanode

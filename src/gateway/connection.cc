@@ -75,7 +75,6 @@ bool Connection::Advance() {
   if (node_) node_->Wait();
   const Awaits awaits = conversation_.awaits();
   if (awaits == Awaits::kPoints && !conversation_.has_bytes_for_asker()) AwaitTick(kStreamTick);
-  if (awaits == Awaits::kRepair) AwaitTick(kStreamTick);
   if (awaits == Awaits::kUpload) AwaitTick(kUploadTick);
   return true;
 }

@@ -23,8 +23,7 @@ constexpr std::chrono::seconds kListenRetryPause{1};
 Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, FileSystem& files)
     : options_(std::move(options)),
       loop_(loop),
-      shared_{loop.clock(), ReadGate(options_.first_start),
-              DeleteLog(options_.first_start, loop.clock().Now())},
+      shared_{loop.clock(), ReadGate(options_.first_start), AwaitedDeletes(options_.first_start)},
       buffer_(kReadBufferBytes),
       handshakes_("handshake", std::clamp(std::thread::hardware_concurrency(), 1U, kHandshakersMax),
                   2 * kGatewayConnectionsMax),
@@ -32,6 +31,7 @@ Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, 
       watch_(loop, options_.node, shared_, [this] { FollowNode(); }),
       down_watch_(loop, shared_, options_.refusal_socket),
       disk_watch_(loop, shared_, options_.config, options_.host, options_.guard),
+      orders_(loop, shared_, files, options_.config, options_.node),
       poller_({loop.clock(),
                [&loop](Instant when, Task task) {
                  loop.Post([&loop, when, task = std::move(task)] { loop.RunAt(when, task); });
@@ -39,9 +39,24 @@ Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, 
                sender, files, options_.config, shared_.gate, [this] { AdvanceAll(); },
                options_.default_servers,
                [this](const wire::DownMembers& down) { down_watch_.Note(down); },
-               &shared_.damaged_shards, &shared_.deletes,
-               options_.clients.listen.empty() ? nullptr : &routes_}),
-      clients_(options_.clients, options_.config, loop.clock(), sender, routes_, shared_.clients) {}
+               &shared_.damaged_shards, &shared_.unordered_deletes,
+               options_.clients.listen.empty() ? nullptr : &routes_,
+               std::bind_front(&Gateway::BarDropped, this)}),
+      clients_(options_.clients, options_.config, sender, routes_, shared_) {
+  shared_.traffic.on_lift = [this] { loop_.Post([this] { AdvanceAll(); }); };
+  shared_.take_order = [this](std::string_view message, std::function<void(std::string)> reply) {
+    orders_.Take(message, [this, reply = std::move(reply)](const wire::DeleteAnswer& answer) {
+      reply(EncodeAnswer(answer));
+      loop_.Post([this] { AdvanceAll(); });
+    });
+  };
+}
+
+void Gateway::BarDropped(std::vector<std::string> databases) {
+  dropped_ = databases.empty()
+                 ? Traffic::Ticket()
+                 : shared_.traffic.Bar({Traffic::Kind::kAnyWrite, std::move(databases)});
+}
 
 void Gateway::Start() {
   disk_watch_.Start();

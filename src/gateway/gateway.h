@@ -16,6 +16,7 @@
 
 #include "gateway/clients/client_port.h"
 #include "gateway/connection.h"
+#include "gateway/deletes/order_desk.h"
 #include "gateway/disk_watch.h"
 #include "gateway/down_watch.h"
 #include "gateway/node_watch.h"
@@ -59,6 +60,7 @@ class Gateway {
   void Advance(std::uint64_t id);
   /// Advances each connection whose id is above `after`.
   void AdvanceAll(std::uint64_t after = 0);
+  void BarDropped(std::vector<std::string> databases);
   void LogRefusal(const Conversation& conversation);
 
   const GatewayOptions options_;
@@ -77,6 +79,8 @@ class Gateway {
   NodeWatch watch_;
   DownWatch down_watch_;
   DiskWatch disk_watch_;
+  OrderDesk orders_;
+  Traffic::Ticket dropped_;  ///< Bars the databases of which the node still has dropped shards.
   RouteBoard routes_;
   VerdictPoller poller_;
   ClientPort clients_;

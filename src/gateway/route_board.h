@@ -76,6 +76,11 @@ class RouteBoard {
     const std::lock_guard lock(mutex_);
     return std::ranges::contains(monitors_, user);
   }
+  /// The same. Without any, the leader must be asked.
+  [[nodiscard]] bool PassesDeletes() const {
+    const std::lock_guard lock(mutex_);
+    return routes_ && !routes_->drives_deletes;
+  }
   [[nodiscard]] Servers servers() const {
     const std::lock_guard lock(mutex_);
     return servers_;

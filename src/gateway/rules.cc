@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "wire/data_node_codec.h"
 #include "wire/protobuf/field_reader.h"
 
 namespace almanac::gateway {
@@ -115,7 +116,9 @@ Handling HandlingOf(std::uint8_t request_type) {
   // kMapType, the node closes the connection.
   const bool shares_pool = request_type % 2 == 1 && request_type > 1 &&
                            request_type < static_cast<std::uint8_t>(ReadKind::kMapType);
-  return shares_pool ? Handling::kPass : Handling::kRelay;
+  const bool is_order =
+      request_type == std::to_underlying(wire::data_node::RecordType::kDeleteOrder);
+  return shares_pool || is_order ? Handling::kPass : Handling::kRelay;
 }
 
 ValueType ImpliedType(std::string_view expression) {
@@ -163,10 +166,13 @@ std::string EmptyIteratorReply(ValueType type) {
 }
 
 bool ReadVerdict::Refuses(const std::vector<ShardId>& shards) const {
-  const auto is_in = [](const std::vector<ShardId>& list) {
-    return [&list](ShardId shard) { return std::ranges::binary_search(list, shard); };
-  };
-  return std::ranges::any_of(shards, is_in(behind)) && std::ranges::all_of(shards, is_in(covered));
+  const auto is_behind = [&](ShardId shard) { return std::ranges::binary_search(behind, shard); };
+  return std::ranges::any_of(shards, is_behind) && Covers(shards);
+}
+
+bool ReadVerdict::Covers(const std::vector<ShardId>& shards) const {
+  return std::ranges::all_of(
+      shards, [&](ShardId shard) { return std::ranges::binary_search(covered, shard); });
 }
 
 bool ReadVerdict::IsChanging(const std::vector<ShardId>& shards) const {

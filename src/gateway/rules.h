@@ -87,6 +87,7 @@ struct ReadVerdict {
   /// After a refusal, the asker avoids the node for all shards of the request, and fails if one of
   /// them has no other owner.
   [[nodiscard]] bool Refuses(const std::vector<ShardId>& shards) const;
+  [[nodiscard]] bool Covers(const std::vector<ShardId>& shards) const;
   [[nodiscard]] bool IsChanging(const std::vector<ShardId>& shards) const;
 };
 

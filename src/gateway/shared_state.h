@@ -10,14 +10,16 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <string_view>
 
 #include "base/clock.h"
 #include "gateway/byte_queue.h"
-#include "gateway/delete_log.h"
+#include "gateway/deletes/awaited_deletes.h"
 #include "gateway/read_gate.h"
+#include "gateway/traffic.h"
 
 namespace almanac::gateway {
 
@@ -56,7 +58,10 @@ inline constexpr std::size_t kLargeMessagesBytesMax = std::size_t{8} << 20U;
 struct SharedState {
   const Clock& clock;
   ReadGate gate;
-  DeleteLog deletes{0, clock.Now()};
+  AwaitedDeletes awaited{0};  ///< The threads of the client port use these two as well.
+  Traffic traffic{clock};
+  /// Takes the message of a wire::DeleteOrder, and a function for the record that answers it.
+  std::function<void(std::string_view, std::function<void(std::string)>)> take_order = nullptr;
   Budget queues{kQueuedBytesMax};
   Budget large_messages{kLargeMessagesBytesMax};
 
@@ -69,6 +74,8 @@ struct SharedState {
   Instant disks_known_until = Instant::min();
   /// The shards of the damaged writes that the leader has yet to record.
   std::set<ShardId> damaged_shards{};
+  /// The same for the databases of the deletes that other nodes have sent. The empty name is any.
+  std::set<std::string> unordered_deletes{};
 
   std::size_t connections = 0;
   std::size_t opening = 0;  ///< Those of them whose handshakes have not ended.

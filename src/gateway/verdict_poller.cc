@@ -32,6 +32,7 @@ constexpr std::chrono::seconds kVerdictTimeout{3};
 constexpr std::chrono::seconds kBetweenHints{2};
 /// They must fit into a header. The others follow in later requests.
 constexpr std::size_t kDamagedShardsMax = 200;
+constexpr std::size_t kUnheardDeletesMax = 16;
 constexpr std::size_t kServerListBytesMax = std::size_t{1} << 20U;
 constexpr std::size_t kVerdictBytesMax = std::size_t{8} << 20U;
 
@@ -44,6 +45,12 @@ std::vector<ShardId> SortedShardsIn(const boost::json::object& verdict, std::str
 
 wire::DownMembers DownMembersIn(const boost::json::object& verdict) {
   return {http::JsonTexts(verdict, "down-servers"), http::JsonTexts(verdict, "down-data-nodes")};
+}
+
+std::vector<std::string> HexNamesIn(const boost::json::object& object, std::string_view key) {
+  std::vector<std::string> names = http::JsonTexts(object, key);
+  for (std::string& name : names) name = HexDecode(name).value_or("");
+  return names;
 }
 
 /// Null if the verdict repeats the id `known`.
@@ -62,13 +69,11 @@ std::shared_ptr<const wire::QueryRoutes> RoutesIn(const boost::json::object& ver
     const wire::DatabaseRoute route{
         http::JsonNumbers(each, "owners"), http::JsonNumbers(each, "homes"),
         http::JsonNumbers(each, "behind"), http::JsonFlag(each, "unsettled")};
-    for (const std::string& name : http::JsonTexts(each, "names")) {
-      routes->databases.emplace(HexDecode(name).value_or(""), route);
-    }
+    for (const std::string& name : HexNamesIn(each, "names"))
+      routes->databases.emplace(name, route);
   }
-  for (const std::string& name : http::JsonTexts(*sent, "monitors")) {
-    routes->monitors.push_back(HexDecode(name).value_or(""));
-  }
+  routes->monitors = HexNamesIn(*sent, "monitors");
+  routes->drives_deletes = http::JsonFlag(*sent, "drives-deletes");
   return routes;
 }
 
@@ -105,7 +110,11 @@ void VerdictPoller::FollowHint(const std::string& leader) {
 }
 
 void VerdictPoller::ReportDeletes() {
-  if (is_held_ && env_.deletes != nullptr && env_.deletes->sequence() != reported_sequence_) Ask();
+  // A stream of deletes must not starve the verdicts.
+  if (is_held_ && unheard_deletes_.empty() && env_.unordered_deletes != nullptr &&
+      !env_.unordered_deletes->empty()) {
+    Ask();
+  }
 }
 
 void VerdictPoller::BeginRound() {
@@ -177,9 +186,6 @@ void VerdictPoller::AskForDownMembers(const std::string& server) {
 void VerdictPoller::Ask() {
   AskForDownMembers(servers_.back());
   const Instant now = env_.clock.Now();
-  // The leader answers such a request at once, so a stream of deletes cannot starve the verdicts.
-  if (env_.deletes != nullptr && env_.deletes->sequence() != reported_sequence_)
-    verdict_id_.clear();
   is_held_ = !verdict_id_.empty();
   http::ClientRequest request =
       RequestTo(servers_.back(), "node=" + http::Escape(env_.config.TcpAddress()) +
@@ -193,10 +199,13 @@ void VerdictPoller::Ask() {
         unheard_ | std::views::take(kDamagedShardsMax) | std::ranges::to<std::vector>();
     request.headers.Add(std::string(wire::kDamagedWritesHeader), FormatList(named, " "));
   }
-  if (env_.deletes != nullptr) {
-    reported_sequence_ = env_.deletes->sequence();
-    request.headers.Add(std::string(wire::kDeletesHeader),
-                        wire::FormatDeleteReport(env_.deletes->Report(now)));
+  if (env_.unordered_deletes != nullptr)
+    unheard_deletes_.merge(std::exchange(*env_.unordered_deletes, {}));
+  if (unheard_deletes_.size() > kUnheardDeletesMax) unheard_deletes_ = {""};
+  if (!unheard_deletes_.empty()) {
+    std::vector<std::string> words;
+    for (const std::string& name : unheard_deletes_) words.push_back("-" + HexEncode(name));
+    request.headers.Add(wire::kUnorderedDeletesHeader, FormatList(words, " "));
   }
   if (env_.gate.is_refused()) request.headers.Add(wire::kNodeEndedHeader, "true");
   if (env_.routes != nullptr)
@@ -209,15 +218,9 @@ void VerdictPoller::Ask() {
   });
 }
 
-void VerdictPoller::TakeReceipts(const boost::json::object& verdict, Instant asked_at) {
+void VerdictPoller::TakeReceipts(const boost::json::object& verdict) {
   for (const ShardId shard : SortedShardsIn(verdict, "recorded-damage")) unheard_.erase(shard);
-  if (env_.deletes == nullptr) return;
-  wire::DeleteGuard guard{ParseUnsigned(http::JsonText(verdict, "guard")).value_or(0)};
-  for (const std::string& name : http::JsonTexts(verdict, "guarded")) {
-    guard.databases.push_back(HexDecode(name).value_or(""));
-  }
-  env_.deletes->NoteAnswer(http::JsonNumber(verdict, "recorded-deletes"), std::move(guard),
-                           asked_at + kVerdictLife);
+  if (http::JsonFlag(verdict, "deletes-recorded")) unheard_deletes_.clear();
 }
 
 void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instant asked_at) {
@@ -239,7 +242,8 @@ void VerdictPoller::Receive(const Result<http::ClientResponse>& response, Instan
   leader_ = servers_.back();
   hinted_.clear();
   PublishServers();
-  TakeReceipts(body, asked_at);
+  TakeReceipts(body);
+  if (env_.on_dropped) env_.on_dropped(HexNamesIn(body, "dropped"));
   const Instant now = env_.clock.Now();
   // No request lasts this long, so the response has waited while this host was paused.
   if (now > asked_at + wire::kReadVerdictHold + kVerdictTimeout) return BeginRound();

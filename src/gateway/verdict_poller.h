@@ -18,7 +18,6 @@
 #include "base/os/file_system.h"
 #include "base/os/thread.h"
 #include "config/node_config.h"
-#include "gateway/delete_log.h"
 #include "gateway/read_gate.h"
 #include "gateway/route_board.h"
 #include "http/client/client.h"
@@ -40,8 +39,10 @@ struct PollerEnvironment {
   std::function<void(const wire::DownMembers&)> on_down_members = nullptr;
   /// The poller takes these, and reports them to the leader. Optional.
   std::set<ShardId>* damaged_shards = nullptr;
-  DeleteLog* deletes = nullptr;  ///< The same.
-  RouteBoard* routes = nullptr;  ///< Null unless the gateway takes clients.
+  std::set<std::string>* unordered_deletes = nullptr;  ///< The same.
+  RouteBoard* routes = nullptr;                        ///< Null unless the gateway takes clients.
+  /// Runs with each verdict's databases of which the node still has dropped shards. Optional.
+  std::function<void(std::vector<std::string>)> on_dropped = nullptr;
 };
 
 /// Confined to the loop.
@@ -69,7 +70,7 @@ class VerdictPoller {
   /// down. This repeats itself until that server fails, or a verdict arrives.
   void AskForDownMembers(const std::string& server);
   void Receive(const Result<http::ClientResponse>& response, Instant asked_at);
-  void TakeReceipts(const boost::json::object& verdict, Instant asked_at);
+  void TakeReceipts(const boost::json::object& verdict);
   void PublishServers();
   void PauseRound(const std::string& why);
   /// Returns a task that does nothing if another attempt has begun meanwhile.
@@ -85,9 +86,9 @@ class VerdictPoller {
   std::string start_;
   std::string verdict_id_;
   std::set<ShardId> unheard_;  ///< The damaged shards, until the leader has recorded them.
-  std::uint64_t reported_sequence_ = 0;  ///< Of the deletes in the last request.
-  bool is_held_ = false;                 ///< The leader may be holding that request.
-  std::string failure_;                  ///< The most telling one of this round.
+  std::set<std::string> unheard_deletes_;  ///< The same. The last request has named them.
+  bool is_held_ = false;                   ///< The leader may be holding that request.
+  std::string failure_;                    ///< The most telling one of this round.
   std::string logged_failure_;
   std::optional<Instant> wait_end_;
   bool has_compared_lists_ = false;

@@ -22,6 +22,7 @@ constexpr std::size_t kPointLengthBytes = 4;
 /// A cut in a larger write nearly always breaks the lengths of its points, so it is never sent.
 constexpr std::size_t kSmallWriteBytesMax = 4096;
 constexpr std::size_t kVarintBytesMax = 10;
+constexpr std::uint64_t kDatabaseBytesMax = 255;
 
 bool IsNodeTime(std::string_view text) {
   constexpr std::int64_t kSecond = 1'000'000'000;
@@ -132,7 +133,12 @@ void WriteCheck::EndPart(std::string_view text) {
     record_left_ = BigEndianNumber(text.substr(1));
     is_small_ = record_left_ <= kSmallWriteBytesMax;
     small_write_.clear();
+    database_.clear();
     return Expect(text.front() == kWriteRequestType ? Part::kTag : Part::kUnchecked);
+  }
+  if (part_ == Part::kDatabase) {
+    database_ = text;
+    return Expect(Part::kTag);
   }
   if (size_ > 0) return EndPointPart(text);
   std::uint64_t number = 0;
@@ -147,6 +153,8 @@ void WriteCheck::EndPart(std::string_view text) {
     if (field_ == 1) shard_ = ShardId(number);
     return Expect(Part::kTag);
   }
+  if (field_ == 3 && number > 0 && number <= std::min(record_left_, kDatabaseBytesMax))
+    return Expect(Part::kDatabase, number);
   if (field_ != 2 || number > record_left_) return Expect(Part::kTag, 0, number);
   is_damaged_ = number <= 2 * kPointLengthBytes + kGoTimeBytes;
   point_left_ = number - kPointLengthBytes;

@@ -32,8 +32,9 @@ class WriteCheck {
   /// The whole record that answers that write. It makes the sender give the write up, unless the
   /// sender would then crash on the next bytes of its queue.
   [[nodiscard]] std::string Reply() const;
-  /// Of the last write.
+  /// These two are of the last write. The name follows its points, and is empty until then.
   [[nodiscard]] ShardId shard() const { return shard_; }
+  [[nodiscard]] const std::string& database() const { return database_; }
 
  private:
   enum class Part : std::uint8_t {
@@ -44,6 +45,7 @@ class WriteCheck {
     kKeyLength,
     kFieldsLength,
     kTime,
+    kDatabase,
     kUnchecked,  ///< Another request has come, so this is no node's connection for writes.
   };
 
@@ -65,6 +67,7 @@ class WriteCheck {
   std::uint64_t point_left_ = 0;  ///< After the present part.
   std::uint64_t field_ = 0;
   ShardId shard_;
+  std::string database_;
   bool is_damaged_ = false;
 };
 

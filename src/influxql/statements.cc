@@ -3,6 +3,7 @@
 #include "influxql/statements.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace almanac::influxql {
@@ -42,17 +43,24 @@ std::optional<Statement> StatementReader::Next() {
   if (next_.is_last()) return std::nullopt;
   found_ = {};
   subqueries_.clear();
+  const char* const start = next_.text.data();
   found_.kind = ReadKind();
   while (!next_.is_last() && !next_.Is(";")) ReadClause();
+  found_.text = {start, next_.text.data()};
   return std::move(found_);
 }
 
 Statement::Kind StatementReader::ReadKind() {
   using enum Statement::Kind;
   if (next_.Is("select") || next_.Is("explain")) return kSelect;
-  if (TakeIf("create")) return next_.Is("continuous") ? kCreateQuery : kOther;
-  if (next_.Is("delete")) return kDeleteSeries;
-  if (TakeIf("drop")) return next_.Is("series") ? kDeleteSeries : kOther;
+  if (TakeIf("create")) return next_.Is("continuous") ? kCreateQuery : kSchema;
+  if (next_.Is("delete")) return kDelete;
+  if (TakeIf("drop")) {
+    constexpr auto kObjects = std::to_array<std::string_view>(
+        {"series", "measurement", "database", "retention", "shard"});
+    return std::ranges::any_of(kObjects, [this](auto word) { return next_.Is(word); }) ? kDelete
+                                                                                       : kSchema;
+  }
   if (!TakeIf("show")) return kOther;
   if (next_.Is("queries") || next_.Is("servers")) return kShowCluster;
   if (next_.Is("series") || next_.Is("field")) return kShowKeys;

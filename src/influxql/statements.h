@@ -31,7 +31,8 @@ struct Statement {
     kCardinality,  ///< Each SHOW with that word.
     kShowCluster,  ///< SHOW QUERIES or SHOW SERVERS.
     kCreateQuery,
-    kDeleteSeries,  ///< DELETE or DROP SERIES.
+    kSchema,  ///< Any other CREATE, or a DROP that deletes no points.
+    kDelete,  ///< See deletes.h.
     kOther,
   };
 
@@ -47,6 +48,7 @@ struct Statement {
   /// need. The text that it stores for such a continuous query can therefore mean anything.
   bool may_print_differently = false;
   std::vector<Token> tokens{};  ///< Only from ReadStoredQuery().
+  std::string_view text{};      ///< Points into the query.
 };
 
 /// Thread-compatible.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "influxql/tokens.h"
+#include "wire/delete_orders.h"
 
 namespace almanac::gateway {
 namespace {
@@ -26,6 +27,11 @@ constexpr std::chrono::seconds kRoutingTimeout{10};
 constexpr std::chrono::milliseconds kBetweenRoutings{250};
 /// A query that fails later than this may have ended its node, and must not end the next one.
 constexpr std::chrono::seconds kRepetitionWindow{1};
+constexpr std::chrono::milliseconds kBetweenPassLooks{5};
+
+Traffic::Scope ReadsOf(const QueryPlan& plan) {
+  return {Traffic::Kind::kRead, {plan.databases.begin(), plan.databases.end()}};
+}
 
 }  // namespace
 
@@ -37,15 +43,18 @@ Async<CallEnding> ClientCall::Serve() {
     WriteOwnResponse(request_, served.error(), keeps, client_.sink());
     record_.status = served.error().status;
     record_.error = served.error().text;
-    served = keeps ? CallEnding::kKeep : CallEnding::kClose;
-    const Instant deadline = strand_.now() + kRequestTimeout;
-    for (client_.Flush(); !client_.is_flushed() && strand_.now() < deadline; client_.Flush()) {
-      co_await strand_.Pause(deadline);
-    }
-    if (!client_.is_flushed()) served = CallEnding::kReset;
+    served = co_await Deliver(keeps ? CallEnding::kKeep : CallEnding::kClose);
   }
   env_.log.Add(request_, record_);
   co_return *served;
+}
+
+Async<CallEnding> ClientCall::Deliver(CallEnding ending) {
+  const Instant deadline = strand_.now() + kRequestTimeout;
+  for (client_.Flush(); !client_.is_flushed() && strand_.now() < deadline; client_.Flush()) {
+    co_await strand_.Pause(deadline);
+  }
+  co_return client_.is_flushed() ? ending : CallEnding::kReset;
 }
 
 Async<ClientCall::Served> ClientCall::Answer() {
@@ -53,22 +62,19 @@ Async<ClientCall::Served> ClientCall::Answer() {
   if (request_.kind == ClientRequest::Kind::kReady) {
     co_return std::unexpected(co_await CheckReadiness());
   }
-  if (!request_.is_query()) co_return co_await CopyToOwnNode();
+  const QueryPlan plan = request_.is_query() ? PlanQuery(request_) : QueryPlan();
+  if (!request_.is_query()) co_return co_await CopyToOwnNode(plan);
   const auto mark = request_.head.headers.Get(kForwardHeader);
   if (mark && mark != ForwardMark(port_.own_address, port_.config)) {
     co_return std::unexpected(Problem{421, "this is another node, or its [http] settings differ"});
   }
-  const QueryPlan plan = PlanQuery(request_);
-  if (!plan.refusal.empty()) {
-    co_return Refuse(ClientRefusal::kMalformed, 400,
-                     "nothing has run, because the node could delete points that the condition "
-                     "does not name: " +
-                         plan.refusal);
-  }
   if (const Checked allowed = co_await Authorize(plan.rights); !allowed) {
     co_return std::unexpected(allowed.error());
   }
-  if (!plan.reads_shards || (mark && plan.may_forward)) co_return co_await CopyToOwnNode();
+  if (plan.deletes) {
+    if (std::optional<Served> served = co_await RunDeletes()) co_return *served;
+  }
+  if (!plan.reads_shards || (mark && plan.may_forward)) co_return co_await CopyToOwnNode(plan);
   co_return co_await RouteQuery(plan);
 }
 
@@ -152,8 +158,10 @@ Async<Route> ClientCall::AwaitRoute(const QueryPlan& plan) {
     const RouteBoard::View view = port_.board.Look(strand_.now());
     routes_ = view.routes;
     Route route;
-    if (routes_)
-      route = ChooseRoute(*routes_, port_.own_address, plan.databases, port_.counters.forwarded);
+    if (routes_) {
+      route = ChooseRoute(*routes_, port_.own_address, plan.databases, port_.counters.forwarded,
+                          port_.traffic.BarredSince(ReadsOf(plan)).has_value());
+    }
     if (!view.must_wait && !(view.may_settle && route.is_unsettled)) co_return route;
   }
 }
@@ -173,7 +181,7 @@ Async<ClientCall::Served> ClientCall::RouteQuery(const QueryPlan& plan) {
     if (route.lacking.empty() || is_user_refused_ || (plan.may_forward && route.others.empty())) {
       if (route.own != nullptr) checked = co_await CheckOwners(plan, route.own);
       if (!checked) co_return std::unexpected(checked.error());
-      co_return co_await CopyToOwnNode();
+      co_return co_await CopyToOwnNode(plan);
     }
     if (!plan.may_forward || strand_.now() >= deadline) {
       checked = co_await Authorize({.reads = {route.lacking}});
@@ -301,7 +309,34 @@ Async<std::optional<CallEnding>> ClientCall::Forward(const wire::RouteNode& node
   co_return NoteRelayed(*sent);
 }
 
-Async<ClientCall::Served> ClientCall::CopyToOwnNode() {
+// A series of deletes holds a write no longer than one does.
+Async<bool> ClientCall::PassWrite(Traffic::Ticket* pass) {
+  Traffic::Scope scope{Traffic::Kind::kClientWrite, {request_.database}};
+  for (const Instant deadline = strand_.now() + wire::kDeletePatience;;) {
+    const bool is_late = strand_.now() >= deadline;
+    *pass = port_.traffic.Pass(scope, is_late);
+    if (*pass && !port_.traffic.BarredSince({Traffic::Kind::kAnyWrite, scope.databases}))
+      co_return true;
+    pass->reset();
+    if (is_late) co_return false;
+    co_await strand_.Pause(strand_.now() + kBetweenPassLooks);
+  }
+}
+
+Async<ClientCall::Served> ClientCall::CopyToOwnNode(const QueryPlan& plan) {
+  Traffic::Ticket writing;
+  if (request_.kind == ClientRequest::Kind::kWrite && !co_await PassWrite(&writing)) {
+    co_return Refuse(ClientRefusal::kBehind, 503,
+                     "this node is still removing dropped shards of the database; send the write "
+                     "to another node, or repeat it later");
+  }
+  // A bar ends with its reopening, which has a deadline.
+  Traffic::Ticket reading;
+  while ((plan.reads_shards || !plan.databases.empty()) &&
+         !(reading = port_.traffic.Pass(ReadsOf(plan))))
+    co_await strand_.Pause(strand_.now() + kBetweenPassLooks);
+  if (plan.writes)
+    writing = port_.traffic.Pass({Traffic::Kind::kClientWrite}, /*ignores_bars=*/true);
   const RelayOrder order = OrderFor(request_.head);
   const Result<Relayed> sent = co_await env_.upstreams.Send(strand_, {}, order);
   if (sent) co_return NoteRelayed(*sent);

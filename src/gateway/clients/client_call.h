@@ -37,13 +37,20 @@ class ClientCall {
   /// Until the parser has the head, or the whole message.
   Async<Checked> Receive(bool needs_body, Instant deadline);
   Async<Checked> Authorize(Rights rights);
+  /// Nothing if the node should get the request.
+  Async<std::optional<Served>> RunDeletes();
+  /// The statement's error, which is empty if it has succeeded.
+  Async<std::string> RunOnOwnNode(std::string statement);
+  Async<CallEnding> Deliver(CallEnding ending);
   Async<Route> AwaitRoute(const QueryPlan& plan);
   Async<Served> RouteQuery(const QueryPlan& plan);
   /// Fails if `node` would have to ask owners of which the gateway reaches none.
   Async<Checked> CheckOwners(const QueryPlan& plan, const wire::RouteNode* node);
   /// Nothing if the next choice should answer.
   Async<std::optional<CallEnding>> Forward(const wire::RouteNode& node);
-  Async<Served> CopyToOwnNode();
+  /// Waits while a delete bars the request.
+  Async<Served> CopyToOwnNode(const QueryPlan& plan);
+  Async<bool> PassWrite(Traffic::Ticket* pass);
   Async<Problem> CheckReadiness();
   [[nodiscard]] RelayOrder OrderFor(const http::MessageHead& head);
   [[nodiscard]] CallEnding NoteRelayed(const Relayed& relayed);

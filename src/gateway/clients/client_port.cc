@@ -87,9 +87,11 @@ class ClientPort::Worker {
 };
 
 ClientPort::ClientPort(const ClientPortOptions& options, const server::NodeConfig& config,
-                       const Clock& clock, http::Sender& sender, RouteBoard& board,
-                       ClientCounters& counters)
-    : clock_(clock), state_{options, config, board, counters, {clock, sender, config, board}} {}
+                       http::Sender& sender, RouteBoard& board, SharedState& shared)
+    : clock_(shared.clock),
+      state_{options,        config,         board,
+             shared.clients, shared.traffic, shared.awaited,
+             sender,         shared.clock,   {shared.clock, sender, config, board}} {}
 
 ClientPort::~ClientPort() {
   // The first worker hands clients to the others, so it ends first.

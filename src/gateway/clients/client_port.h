@@ -24,8 +24,8 @@ inline constexpr std::chrono::seconds kRunningRequestsGrace{10};
 class ClientPort {
  public:
   /// The referenced objects must outlive the port.
-  ClientPort(const ClientPortOptions& options, const server::NodeConfig& config, const Clock& clock,
-             http::Sender& sender, RouteBoard& board, ClientCounters& counters);
+  ClientPort(const ClientPortOptions& options, const server::NodeConfig& config,
+             http::Sender& sender, RouteBoard& board, SharedState& shared);
   ~ClientPort();
 
   /// From then on, the port is open whenever the node answers, so that a load balancer can tell

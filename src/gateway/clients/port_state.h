@@ -36,6 +36,10 @@ struct PortState {
   const server::NodeConfig& config;
   RouteBoard& board;
   ClientCounters& counters;
+  Traffic& traffic;
+  AwaitedDeletes& awaited;
+  http::Sender& to_servers;
+  const Clock& clock;
   ReadyCheck ready;
   const std::string own_address = config.TcpAddress();
   /// While it is false, each connection ends with its present request.

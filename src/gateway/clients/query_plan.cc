@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <initializer_list>
 
-#include "influxql/deletes.h"
 #include "influxql/statements.h"
 
 namespace almanac::gateway {
@@ -69,7 +68,6 @@ bool MentionsAny(std::string_view text, std::initializer_list<std::string_view> 
 
 void PlanInfluxQl(const ClientRequest& request, QueryPlan* plan) {
   influxql::StatementReader reader(request.text);
-  bool deletes_series = false;
   while (const std::optional<Statement> statement = reader.Next()) {
     using enum Statement::Kind;
     if (statement->kind == kSelect) {
@@ -81,16 +79,18 @@ void PlanInfluxQl(const ClientRequest& request, QueryPlan* plan) {
     } else if (statement->kind == kCreateQuery) {
       PlanContinuousQuery(*statement, request.database, &plan->rights);
     }
-    if (statement->kind == kDeleteSeries) deletes_series = true;
+    if (statement->kind == kDelete) plan->deletes = true;
+    if (statement->has_into) plan->writes = true;
     if (statement->kind == kShowCluster) plan->rights.needs_monitor = true;
     if (statement->kind > kCardinality || statement->has_into) plan->may_forward = false;
   }
-  if (deletes_series) plan->refusal = influxql::WhyDeleteIsMisread(request.text);
   if (plan->rights.reads.size() + plan->rights.writes.size() > kCheckedDatabasesMax) {
     plan->rights.needs_admin = "it names too many databases";
   }
   if (reader.is_whole()) return;
   plan->may_forward = false;
+  if (request.text.contains('\0') && MentionsAny(request.text, {"delete", "drop"}))
+    plan->deletes = true;
   // Any other mistake gets the node's own error.
   if (request.text.contains('\0') || MentionsAny(request.text, {"show", "continuous"})) {
     plan->rights.needs_admin = "its text has an invalid character, or an open quote or parenthesis";
@@ -101,9 +101,7 @@ void PlanInfluxQl(const ClientRequest& request, QueryPlan* plan) {
 
 std::string Rights::Probe() const {
   if (needs_monitor || !needs_admin.empty()) return "SHOW GRANTS FOR \"\"";
-  // A node authorizes all statements before it runs the first. This one needs no right, and fails,
-  // so none of the others runs.
-  std::string text = "SHOW TAG KEY CARDINALITY WHERE time > 0";
+  std::string text(kFailingStatement);
   for (const std::string& name : reads) {
     text += ";SHOW RETENTION POLICIES ON " + influxql::QuoteName(name);
   }

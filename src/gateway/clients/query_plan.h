@@ -15,6 +15,10 @@ namespace almanac::gateway {
 
 using DatabaseNames = std::set<std::string>;
 
+/// A node authorizes all statements of a request before it runs the first. This one needs no right,
+/// and fails, so none of the others runs.
+inline constexpr std::string_view kFailingStatement = "SHOW TAG KEY CARDINALITY WHERE time > 0";
+
 /// The rights that the node would not ask for.
 struct Rights {
   DatabaseNames reads{};
@@ -33,10 +37,11 @@ struct Rights {
 
 struct QueryPlan {
   Rights rights{};
-  std::string refusal{};      ///< Why nobody may send it; empty for most requests.
   DatabaseNames databases{};  ///< It reads their shards.
   bool reads_shards = false;  ///< Also true if it is unknown whose.
   bool may_forward = false;   ///< Any node gives the same answer, and a repetition does no harm.
+  bool writes = false;        ///< It has INTO.
+  bool deletes = false;       ///< It has a statement of influxql/deletes.h, or may hide one.
 };
 
 /// For a request that ReadQuery() has completed.

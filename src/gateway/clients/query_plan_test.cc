@@ -63,23 +63,18 @@ TEST(QueryPlan, AsksForEachDatabaseThatTheNodeWouldNotCheck) {
   }
 }
 
-TEST(QueryPlan, RefusesOnlyTheDeletesThatTheNodeWouldMisread) {
-  for (const std::string condition :
-       {"a > 'x'", "a <= 'x'", "a != \"b\"", "a = b", "v = 1", "a", "true", "'x' = 'x'",
-        "a = 'x' + b", "a = 'x' OR time < 5", "time < 5 OR time > 9",
-        "(time < 5 AND a = 'x') OR a = 'y'", "a = 'y' OR ((\"Time\" < 5))", "time + 1 > 5",
-        "time > a", "a::field = 'x'", "$a = 'x'"}) {
-    EXPECT_NE(PlanOf("SHOW DATABASES; delete FROM m WHERE " + condition).refusal, "") << condition;
-    EXPECT_NE(PlanOf("DROP/**/SERIES WHERE " + condition + ";").refusal, "") << condition;
-    EXPECT_EQ(PlanOf("DELETE FROM m; SELECT v FROM m WHERE " + condition).refusal, "") << condition;
+TEST(QueryPlan, FindsEachDeleteAndNoOther) {
+  for (const std::string text :
+       {"SHOW DATABASES; delete FROM m", "DROP/**/SERIES WHERE a = 'x';", "drop measurement m",
+        "DROP DATABASE d", "CREATE DATABASE d;DROP RETENTION POLICY p ON d", "DROP SHARD 1"}) {
+    EXPECT_TRUE(PlanOf(text).deletes) << text;
   }
-  for (const std::string condition :
-       {"a = 'x' OR \"b\"::tag <> '' OR c !~ /time OR/", "(a = $a OR a =~ $b) AND time >= $c",
-        "time > now() - (1h + 5m) AND ((time <= '2027-01-01') AND a != 'OR')", "now() - 1h > time",
-        "'2027-01-01' <= time"}) {
-    EXPECT_EQ(PlanOf("DELETE FROM /where/, m WHERE " + condition).refusal, "") << condition;
+  EXPECT_TRUE(PlanOf(std::string("DELETE FROM m\0", 14)).deletes);
+  for (const std::string text :
+       {"SELECT v FROM m WHERE method =~ /;DELETE FROM/", "DROP USER \"delete\"",
+        "DROP CONTINUOUS QUERY q ON d", "SELECT v FROM m -- ; DROP SHARD 1"}) {
+    EXPECT_FALSE(PlanOf(text).deletes) << text;
   }
-  EXPECT_EQ(PlanOf("SELECT v FROM m WHERE method =~ /;DELETE WHERE a > 'b'/").refusal, "");
 }
 
 TEST(QueryPlan, AContinuousQueryNeedsItsSourcesAndItsTarget) {

@@ -84,6 +84,7 @@ class Copier {
       const Result<bool> got = node_.Receive(*parser_, [this](std::string_view bytes) {
         holds_head_ = false;
         if (response_) response_->AddBody(bytes);
+        if (order_.on_body) order_.on_body(bytes);
       });
       if (!got || (!*got && node_.input() != Link::Input::kOpen)) Abandon();
       has_progress = has_progress || got.value_or(false);

@@ -27,6 +27,7 @@ struct RelayOrder {
   std::function<Async<bool>(bool has_answered)> is_alive = nullptr;
   /// Ends the relay. A client's request has none, because the client decides how long it waits.
   Instant deadline = Instant::max();
+  http::ByteSink on_body = nullptr;  ///< Sees the body of the response. Optional.
 };
 
 struct Relayed {

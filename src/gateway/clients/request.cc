@@ -13,6 +13,7 @@
 #include "http/form.h"
 #include "http/json_fields.h"
 #include "http/url.h"
+#include "influxql/tokens.h"
 
 namespace almanac::gateway {
 namespace {
@@ -98,7 +99,11 @@ Checked ReadInfluxQl(const http::Form& url, ClientRequest* request) {
   }
   request->database = form.Get("db").value_or("");
   request->names_node = !form.Get("node_id").value_or("").empty();
-  request->needs_own_node = request->names_node || form.Get("async") == "true";
+  request->parameters = form.Get("params").value_or("");
+  request->is_async = form.Get("async") == "true";
+  request->is_chunked = form.Get("chunked") == "true";
+  request->is_pretty = url.Get("pretty") == "true";
+  request->needs_own_node = request->names_node || request->is_async;
   // Each pair stays where it was, because a node redacts only the URL in its log, and takes
   // credentials only from there.
   std::string in_url;
@@ -142,6 +147,30 @@ std::set<std::string> FindBuckets(std::string_view flux) {
     flux.remove_prefix(name.size());
   }
   return databases;
+}
+
+/// A parameter is a value, or an object with one value under the name of its type.
+std::string ParameterText(std::string_view type, const boost::json::value& value) {
+  if (value.is_object() && value.get_object().size() == 1 && type.empty()) {
+    const auto& typed = *value.get_object().begin();
+    return typed.key().empty() ? "" : ParameterText(typed.key(), typed.value());
+  }
+  if (value.is_int64()) {
+    const bool is_count = type.empty() || type == "int" || type == "integer" || type == "duration";
+    return is_count ? std::to_string(value.get_int64()) : "";
+  }
+  if (!value.is_string()) return "";
+  const std::string_view text = value.get_string();
+  if (type.empty() || type == "string") return influxql::QuoteString(text);
+  if (type == "ident" || type == "identifier") return influxql::QuoteName(text);
+  const std::string token = type == "regex" ? influxql::QuotePattern(text) : std::string(text);
+  // Nothing but that one token may get into the statement.
+  const std::string sample = "=" + token;
+  influxql::Tokenizer tokenizer(sample);
+  static_cast<void>(tokenizer.Next());
+  const influxql::Token found = tokenizer.Next();
+  const bool is_duration = type == "duration" && found.kind == influxql::Token::Kind::kNumber;
+  return (type == "regex" || is_duration) && found.text == token ? token : "";
 }
 
 }  // namespace
@@ -200,6 +229,22 @@ ClientRequest WithCredentialsOf(const ClientRequest& request, const std::string&
   AppendPair("q", statements, &form);
   SetBody(std::move(form), &other);
   return other;
+}
+
+ClientRequest InPlaceOf(const ClientRequest& request, const std::string& statements) {
+  ClientRequest other = WithCredentialsOf(request, statements);
+  AppendPair("db", request.database, &other.body);
+  AppendPair("params", request.parameters, &other.body);
+  other.head.length = other.body.size();
+  return other;
+}
+
+influxql::Parameters BoundParametersOf(const ClientRequest& request) {
+  influxql::Parameters parameters;
+  for (const auto& [name, value] : http::ParseJsonObject(request.parameters)) {
+    if (std::string text = ParameterText("", value); !text.empty()) parameters.emplace(name, text);
+  }
+  return parameters;
 }
 
 }  // namespace almanac::gateway

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "http/server/message_stream.h"
+#include "influxql/deletes.h"
 
 namespace almanac::gateway {
 
@@ -44,7 +45,11 @@ struct ClientRequest {
   std::string path{};
   std::string user{};  ///< Whom the credentials name. Nobody has checked them.
   std::string database{};
-  std::string text{};               ///< Of InfluxQL.
+  std::string text{};        ///< Of InfluxQL.
+  std::string parameters{};  ///< Its bound parameters, as JSON.
+  bool is_async = false;
+  bool is_chunked = false;
+  bool is_pretty = false;
   std::set<std::string> buckets{};  ///< The databases that a Flux query plainly names.
   bool needs_own_node = false;      ///< It has `node_id` or `async`.
   bool names_node = false;          ///< It has `node_id`.
@@ -63,5 +68,10 @@ struct ClientRequest {
 /// A request that runs `statements` with the credentials of `request`.
 [[nodiscard]] ClientRequest WithCredentialsOf(const ClientRequest& request,
                                               const std::string& statements);
+/// The same, with its database and its bound parameters too.
+[[nodiscard]] ClientRequest InPlaceOf(const ClientRequest& request, const std::string& statements);
+
+/// The request's bound parameters. It omits those that a delete cannot use.
+[[nodiscard]] influxql::Parameters BoundParametersOf(const ClientRequest& request);
 
 }  // namespace almanac::gateway

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "http/error_body.h"
 #include "influxql/redaction.h"
+#include "wire/point_codec.h"
 
 namespace almanac::gateway {
 namespace {
@@ -39,7 +40,70 @@ bool IsRejectedLine(std::string_view error) {
          std::ranges::any_of(kReasons, [&](auto reason) { return error.starts_with(reason); });
 }
 
+std::string ResultsAsJson(const ClientRequest& request, const std::vector<std::string>& errors) {
+  const auto line = [&](std::size_t depth) {
+    return request.is_pretty ? "\n" + std::string(4 * depth, ' ') : "";
+  };
+  const std::string colon = request.is_pretty ? ": " : ":";
+  std::string body;
+  for (std::size_t id = 0; id < errors.size(); ++id) {
+    body += id == 0 || request.is_chunked ? "{" + line(1) + "\"results\"" + colon + "[" : ",";
+    body += line(2) + "{" + line(3) + "\"statement_id\"" + colon + std::to_string(id);
+    if (!errors[id].empty())
+      body += "," + line(3) + "\"error\"" + colon + http::JsonQuote(errors[id]);
+    body += line(2) + "}";
+    if (id + 1 == errors.size() || request.is_chunked) body += line(1) + "]" + line(0) + "}\n";
+  }
+  return body;
+}
+
+/// MessagePack. A short number is part of its type's byte.
+std::string Packed(std::size_t number, std::size_t short_max, unsigned short_type, char long_type) {
+  std::string bytes(1, number <= short_max ? static_cast<char>(short_type | number) : long_type);
+  if (number > short_max) wire::data_node::AppendBigEndian(number, 4, &bytes);
+  return bytes;
+}
+
+std::string ResultsAsMessagePack(const ClientRequest& request,
+                                 const std::vector<std::string>& errors) {
+  const auto text = [](const std::string& it) { return Packed(it.size(), 31, 0xa0, '\xdb') + it; };
+  const auto array = [](std::size_t size) { return Packed(size, 15, 0x90, '\xdd'); };
+  std::string body;
+  for (std::size_t id = 0; id < errors.size(); ++id) {
+    if (id == 0 || request.is_chunked)
+      body += "\x81" + text("results") + array(request.is_chunked ? 1 : errors.size());
+    body += errors[id].empty() ? "\x82" + text("statement_id") + Packed(id, 127, 0, '\xd2') +
+                                     text("series") + array(0)
+                               : "\x81" + text("error") + text(errors[id]);
+  }
+  return body;
+}
+
 }  // namespace
+
+int WriteResults(const ClientRequest& request, http::MessageHead head,
+                 const std::vector<std::string>& errors, const http::ByteSink& sink) {
+  const std::string type(head.headers.Get("Content-Type").value_or(""));
+  const auto failure = std::ranges::find_if_not(errors, &std::string::empty);
+  const bool hides_errors = request.is_async || type.ends_with("csv");
+  std::string body;
+  if (failure != errors.end() && hides_errors) head.status = 500;
+  if (failure == errors.end() && request.is_async) {
+    head.status = 204;
+  } else if (type.ends_with("msgpack")) {
+    body = ResultsAsMessagePack(request, errors);
+  } else if (!type.ends_with("csv")) {
+    body = ResultsAsJson(request, errors);
+  } else if (failure != errors.end()) {
+    body = "error\n\"";
+    for (const char byte : *failure) body.append(byte == '"' ? 2 : 1, byte);
+    body += "\"\n";
+  }
+  head.is_chunked = false;
+  head.length = head.status == 204 ? std::nullopt : std::optional(body.size());
+  http::MessageWriter(head, sink).AddBody(body);
+  return head.status;
+}
 
 std::string ForwardMark(const std::string& tcp_address, const server::NodeConfig& config) {
   return std::format("{} {:d}{:d}{:d}", tcp_address, config.http_auth, config.prom_read_auth,

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/log_queue.h"
 #include "base/os/event_loop.h"
@@ -35,6 +36,12 @@ void CorrectStatusOfWrite(http::MessageHead* response);
 /// Writes a whole response in the node's form. A status of 200 gives an empty body.
 void WriteOwnResponse(const ClientRequest& request, const Problem& problem, bool keeps_alive,
                       const http::ByteSink& sink);
+
+/// Writes the response to statements without rows, each with its error or an empty text. `head` is
+/// a node's, and names the format. Returns the status, which is 500 where a node would hide an
+/// error.
+[[nodiscard]] int WriteResults(const ClientRequest& request, http::MessageHead head,
+                               const std::vector<std::string>& errors, const http::ByteSink& sink);
 
 struct AccessRecord {
   std::string client{};

@@ -26,7 +26,7 @@ NodeRank RankNode(const wire::RouteNode& node, std::uint64_t position,
 }  // namespace
 
 Route ChooseRoute(const wire::QueryRoutes& routes, const std::string& own_address,
-                  const DatabaseNames& databases, std::uint64_t turn) {
+                  const DatabaseNames& databases, std::uint64_t turn, bool is_reopening) {
   const auto own = std::ranges::find(routes.nodes, own_address, &wire::RouteNode::tcp_address);
   if (own == routes.nodes.end()) return {};
   const auto own_position = static_cast<std::uint64_t>(own - routes.nodes.begin());
@@ -44,11 +44,12 @@ Route ChooseRoute(const wire::QueryRoutes& routes, const std::string& own_addres
                                 ? std::min(RankNode(*own, own_position, known), NodeRank::kRunning)
                                 : NodeRank::kUnfit;
   for (const NodeRank rank : {NodeRank::kFitHome, NodeRank::kFit, NodeRank::kRunning}) {
-    if (rank >= own_rank) break;
+    if (rank >= own_rank && !(is_reopening && rank == NodeRank::kFitHome)) break;
     std::vector<const wire::RouteNode*> equals;
     for (std::uint64_t at = 0; at < routes.nodes.size(); ++at) {
       const wire::RouteNode& node = routes.nodes[at];
-      if (!node.http_address.empty() && RankNode(node, at, known) == rank) equals.push_back(&node);
+      if (at != own_position && !node.http_address.empty() && RankNode(node, at, known) == rank)
+        equals.push_back(&node);
     }
     for (std::size_t count = 0; count < equals.size(); ++count) {
       route.others.push_back(equals[(turn + count) % equals.size()]);

@@ -24,9 +24,11 @@ struct Route {
   bool is_unsettled = false;             ///< See wire::DatabaseRoute::is_unsettled.
 };
 
-/// `turn` rotates the nodes that are equally good.
+/// `turn` rotates the nodes that are equally good. While the own node `is_reopening` a shard of
+/// those databases, another home is better.
 [[nodiscard]] Route ChooseRoute(const wire::QueryRoutes& routes, const std::string& own_address,
-                                const DatabaseNames& databases, std::uint64_t turn);
+                                const DatabaseNames& databases, std::uint64_t turn,
+                                bool is_reopening = false);
 
 /// Empty if the database has no shards.
 [[nodiscard]] std::vector<const wire::RouteNode*> OwnersOf(const wire::QueryRoutes& routes,

@@ -2,19 +2,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The requests that pass unchanged, and get one record as their reply.
-#include <chrono>
+#include <memory>
+#include <optional>
 #include <utility>
 
 #include "gateway/exchanges/exchange.h"
+#include "influxql/deletes.h"
 #include "wire/data_node_codec.h"
 
 namespace almanac::gateway {
 namespace {
 
-/// A longer statement counts as a delete in every database.
+using wire::data_node::RecordType;
+
+/// A longer statement counts as a delete in every database, and so do further names.
 constexpr std::size_t kStatementBytesMax = std::size_t{1} << 20U;
-/// How long a delete's error waits for the repair to stop, so that its repetition succeeds.
-constexpr std::chrono::seconds kRepairStopMax{5};
+constexpr std::size_t kUnorderedDeletesMax = 16;
+/// No directory has a longer name.
+constexpr std::size_t kDeletedNameBytesMax = 255;
 
 class CallExchange : public Exchange {
  public:
@@ -36,14 +41,12 @@ class CallExchange : public Exchange {
   Awaits awaits_ = Awaits::kRequest;
 };
 
-/// The asker deletes its own points meanwhile, so a delete is never withheld from the node. If it
-/// has met a repair, it gets an error in place of the node's reply.
-class DeleteExchange final : public CallExchange {
+/// Nodes send each other only deletes and drops with this request. The asker deletes its own points
+/// meanwhile, so it is never withheld. The leader learns of its start and of its end.
+class StatementExchange final : public CallExchange {
  public:
   using CallExchange::CallExchange;
-  ~DeleteExchange() override {
-    if (deleted_) line_.shared.deletes.End(*deleted_, line_.shared.clock.Now());
-  }
+  ~StatementExchange() override { Report(); }
 
   void FromAsker(std::string_view* bytes) override {
     const std::string_view offered = *bytes;
@@ -52,41 +55,61 @@ class DeleteExchange final : public CallExchange {
       record_ += offered.substr(0, offered.size() - bytes->size());
     }
     if (awaits_ == Awaits::kRequest) return;
-    const std::string record = std::exchange(record_, {});
-    deleted_ =
-        record.size() > kStatementBytesMax
-            ? Deleted()
-            : ParseDeleted(std::string_view(record).substr(wire::data_node::kRecordHeadBytes));
-    const Instant now = line_.shared.clock.Now();
-    line_.shared.deletes.Begin(*deleted_, now);
-    if (line_.shared.deletes.IsGuarded(*deleted_, now)) stop_by_ = now + kRepairStopMax;
+    const auto request = wire::data_node::DecodeStatementRequest(
+        std::exchange(record_, {}).substr(wire::data_node::kRecordHeadBytes));
+    database_ = request ? request->database : "";
+    if (request && request->statement.starts_with("DROP ")) {
+      const auto drop = influxql::ParseDelete(request->statement);
+      // The entry that drops a shard records its database.
+      if (drop && drop->shard != 0) database_.reset();
+      if (drop && !drop->database.empty()) database_ = drop->database;
+    }
+    Report();
   }
 
-  void FromNode(std::string_view* bytes) override {
-    if (!stop_by_ || awaits_ != Awaits::kReply) return CallExchange::FromNode(bytes);
+ private:
+  void Report() {
+    if (!database_) return;
+    std::set<std::string>& names = line_.shared.unordered_deletes;
+    const bool has_room =
+        names.size() < kUnorderedDeletesMax && database_->size() <= kDeletedNameBytesMax;
+    names.insert(has_room ? *database_ : "");
+  }
+
+  std::string record_;                   ///< Until it has all passed.
+  std::optional<std::string> database_;  ///< From then on.
+};
+
+/// The gateway answers the leader's order itself.
+class OrderExchange final : public CallExchange {
+ public:
+  using CallExchange::CallExchange;
+
+  void FromAsker(std::string_view* bytes) override {
     if (!line_.TakeRecord(bytes, nullptr)) return;
-    awaits_ = Awaits::kRepair;
-    Resume();
+    if (!line_.shared.take_order) return line_.Refuse({Refusal::kMalformed});
+    awaits_ = Awaits::kDelete;
+    line_.shared.take_order(line_.framer.message(), [answer = answer_](std::string record) {
+      *answer = std::move(record);
+    });
   }
 
   void Resume() override {
-    if (awaits_ != Awaits::kRepair || !deleted_) return;
-    const Instant now = line_.shared.clock.Now();
-    if (now < stop_by_ && line_.shared.deletes.IsGuarded(*deleted_, now)) return;
-    line_.to_asker.Append(RepeatDeleteReply());
+    if (awaits_ != Awaits::kDelete || answer_->empty()) return;
+    line_.to_asker.Append(*answer_);
     awaits_ = Awaits::kNothing;
   }
 
  private:
-  std::string record_;              ///< Until it has all passed.
-  std::optional<Deleted> deleted_;  ///< From then on.
-  std::optional<Instant> stop_by_;  ///< Set if the delete has met a repair.
+  const std::shared_ptr<std::string> answer_ = std::make_shared<std::string>();
 };
 
 }  // namespace
 
 std::unique_ptr<Exchange> NewCall(Line& line, std::uint8_t request_type) {
-  if (request_type == kStatementRequestType) return std::make_unique<DeleteExchange>(line);
+  const auto type = static_cast<RecordType>(request_type);
+  if (type == RecordType::kStatement) return std::make_unique<StatementExchange>(line);
+  if (type == RecordType::kDeleteOrder) return std::make_unique<OrderExchange>(line);
   return std::make_unique<CallExchange>(line);
 }
 

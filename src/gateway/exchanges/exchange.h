@@ -54,10 +54,10 @@ class Exchange {
     kRequest,  ///< The rest of the request.
     kBytes,    ///< Any bytes from either side, until the connection ends.
     kUpload,   ///< As kBytes, but an upload is unfinished. Call Tick() every kUploadTick.
-    kVerdict,  ///< Call Resume() after a change of the gate.
+    kVerdict,  ///< Call Resume() after a change of the gate, and as for kDelete.
     kReply,
     kPoints,   ///< A stream, after which the node closes the connection. Call Tick() if it is slow.
-    kRepair,   ///< Call Resume() a few times a second.
+    kDelete,   ///< Call Resume() when an order has been answered, or a bar lifted.
     kProof,    ///< The node's answer on a new connection.
     kNothing,  ///< The next request may follow.
   };

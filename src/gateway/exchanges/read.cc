@@ -10,6 +10,7 @@ namespace almanac::gateway {
 namespace {
 
 constexpr std::size_t kNodeErrorBytesMax = 1000;
+constexpr std::chrono::milliseconds kShortReopening{250};
 
 class ReadExchange final : public Exchange {
  public:
@@ -48,6 +49,7 @@ class ReadExchange final : public Exchange {
         (admission == Admission::kBehind && request_.kind != ReadKind::kMapType)) {
       return line_.Refuse({Refusal::kBehind});
     }
+    if (request_.kind <= ReadKind::kCreateIterator && !PassReopening()) return;
     was_behind_ = admission == Admission::kBehind;
     if (request_.kind < ReadKind::kCreateIterator) start_ = gate.start();
     request_.shards = std::vector<ShardId>();
@@ -87,6 +89,23 @@ class ReadExchange final : public Exchange {
   }
 
  private:
+  /// While a delete reopens a shard, a read waits, or is left to another owner. An asker tries each
+  /// owner once, so a reopening that has just begun refuses nothing: the last one may have ended.
+  bool PassReopening() {
+    SharedState& shared = line_.shared;
+    const Traffic::Scope scope{Traffic::Kind::kRead, {}, request_.shards};
+    pass_ = shared.traffic.Pass(scope);
+    if (pass_) return true;
+    const std::optional<Instant> since = shared.traffic.BarredSince(scope);
+    const ReadVerdict* verdict = shared.gate.VerdictAt(shared.clock.Now());
+    if (since && request_.is_for_points && request_.received_at >= *since + kShortReopening &&
+        verdict != nullptr && !verdict->IsChanging(request_.shards) &&
+        verdict->Covers(request_.shards)) {
+      line_.Refuse({Refusal::kBehind});
+    }
+    return false;
+  }
+
   void JudgeReply() {
     const auto reply = ParseReadReply(request_.kind, line_.framer.message());
     if (!reply) return line_.Refuse({Refusal::kMalformed});
@@ -134,6 +153,7 @@ class ReadExchange final : public Exchange {
   Awaits awaits_ = Awaits::kRequest;
   ReadRequest request_;
   PointStream points_;
+  Traffic::Ticket pass_;
   std::string start_;          ///< Of the node, when the request was sent.
   bool was_behind_ = false;    ///< At that time.
   bool lacks_points_ = false;  ///< Only the node's close may follow the reply.

@@ -34,8 +34,24 @@ class WriteRelay final : public RelayExchange {
   // the gateway's own reply waits for the node's close.
   void FromAsker(std::string_view* bytes) override {
     const std::string_view all = std::exchange(*bytes, {});
-    line_.ToNode().Append(all.substr(0, check_.Add(all)));
+    const std::size_t passed = check_.Add(all);
+    Traffic& traffic = line_.shared.traffic;
+    // The name comes before the end of the write, and the sender queues a write that has failed.
+    if (const std::string& database = check_.database(); !database.empty()) {
+      pass_ = traffic.Pass({Traffic::Kind::kPeerWrite, {database}, {check_.shard()}});
+      if (traffic.BarredSince({Traffic::Kind::kAnyWrite, {database}}))
+        return line_.Refuse({Refusal::kBehind});
+    } else if (!pass_) {
+      pass_ = traffic.Pass({Traffic::Kind::kPeerWrite, {}, {check_.shard()}});
+    }
+    traffic.NotePeerWrite(check_.shard());
+    line_.ToNode().Append(all.substr(0, passed));
     if (check_.has_withheld()) line_.has_asker_ended = true;
+  }
+
+  void FromNode(std::string_view* bytes) override {
+    pass_.reset();
+    RelayExchange::FromNode(bytes);
   }
 
   void NodeEnded(Ending how) override {
@@ -49,6 +65,34 @@ class WriteRelay final : public RelayExchange {
 
  private:
   WriteCheck check_;
+  Traffic::Ticket pass_;  ///< Until the node has answered.
+};
+
+/// A reopening would cut the stream, so each waits for the other.
+class BackupRelay final : public RelayExchange {
+ public:
+  using RelayExchange::RelayExchange;
+
+  [[nodiscard]] Awaits awaits() const override {
+    return pass_ ? Awaits::kBytes : scope_ ? Awaits::kDelete : Awaits::kRequest;
+  }
+  void FromAsker(std::string_view* bytes) override {
+    if (pass_) return RelayExchange::FromAsker(bytes);
+    if (!line_.TakeRecord(bytes, nullptr)) return;
+    // As in a read, the first field has the shard.
+    const auto request = ParseReadRequest(ReadKind::kReadFilter, line_.framer.message());
+    scope_ = {Traffic::Kind::kBackup, {}, request ? request->shards : std::vector<ShardId>()};
+    Resume();
+  }
+  void Resume() override {
+    if (pass_ || !scope_) return;
+    pass_ = line_.shared.traffic.Pass(*scope_);
+    if (pass_) line_.ToNode().Append(line_.framer.record());
+  }
+
+ private:
+  std::optional<Traffic::Scope> scope_;
+  Traffic::Ticket pass_;
 };
 
 /// For any connection that may turn out to be an upload.
@@ -132,6 +176,8 @@ class HttpRelay final : public RelayExchange {
 
 std::unique_ptr<Exchange> NewRelay(Line& line, std::uint8_t request_type) {
   if (request_type == kWriteRequestType) return std::make_unique<WriteRelay>(line);
+  if (request_type == std::to_underlying(wire::data_node::RecordType::kBackupShard))
+    return std::make_unique<BackupRelay>(line);
   return std::make_unique<UploadRelay>(line, std::string_view(&wire::data_node::kHeaderByte, 1));
 }
 
