@@ -49,6 +49,7 @@ struct DataNodeEnvironment {
   /// These two are for the census.
   std::function<std::map<NodeId, Duration>()> find_wrong_clocks;
   supervisor::DnsCheck is_dns_failing;
+  std::function<void(MetaIndex)> await_polls = nullptr;  ///< As in SupervisorEffects.
 };
 
 /// Thread-safe once made.

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "supervisor/supervisor.h"
 
+#include "store/execute_and_wait.h"
 #include "supervisor/fitness/standing.h"
 
 namespace almanac::supervisor {
@@ -18,6 +19,7 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
     : store_(effects.store),
       clock_(effects.clock),
       send_leader_hint_(effects.send_leader_hint),
+      drives_deletes_(effects.send_order != nullptr),
       terms_(effects.store, effects.clock),
       job_store_(effects.store, terms_, effects.clock),
       inference_(WatchesActivity(config)),
@@ -41,20 +43,39 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
             step_down_time),
       ledger_(job_store_, census_, effects.clock, Verifier::TickOf(config)),
       deletes_({effects.clock, [this] { return terms_.current(); },
-                [this] { return census_.report(); }, effects.list_deletes}),
+                [this] { return census_.report(); }, effects.list_deletes,
+                [this] { return job_store_.cluster(); }}),
       verifier_(config, {job_store_, effects.paced_copies, effects.copies, effects.clock, census_,
                          ledger_, deletes_, jobs_}),
       disks_(config.auto_refill, {job_store_, census_, ledger_, effects.nodes, effects.disks,
                                   effects.clock, effects.random, effects.stop}),
       verdicts_(effects.store, terms_, census_, effects.clock),
+      delete_driver_({EnvironmentOfGaps(config, effects), effects.send_order,
+                      [this, &store = effects.store, await_polls = effects.await_polls](
+                          const model::Command& command, const model::Origin& origin) {
+                        return store::ExecuteAndWait(store, clock_, command, origin)
+                            .transform([&](const store::Executed& done) {
+                              if (await_polls &&
+                                  TypeNumber(command) == model::DropEverywhere::kType)
+                                await_polls(done.index);
+                            });
+                      }}),
       observer_(effects.store, terms_, census_, effects.background, effects.clock),
       first_report_(effects.background, effects.clock) {
-  if (!effects.run_statement) return;
-  gaps_.emplace(gaps::GapEnvironment{
-      job_store_, effects.clock, effects.random, effects.copies,
-      [this] { return census_.report(); }, std::bind_front(&Census::AbsenceSince, &census_),
-      std::bind_front(&DeleteWatch::FindDeleting, &deletes_), effects.run_statement,
-      config.auto_repair != false && WatchesActivity(config), config.auto_recompute});
+  if (effects.run_statement) gaps_.emplace(EnvironmentOfGaps(config, effects));
+}
+
+gaps::GapEnvironment Supervisor::EnvironmentOfGaps(const server::ShardsConfig& config,
+                                                   const SupervisorEffects& effects) {
+  return {job_store_,
+          effects.clock,
+          effects.random,
+          effects.copies,
+          [this] { return census_.report(); },
+          std::bind_front(&Census::AbsenceSince, &census_),
+          effects.run_statement,
+          config.auto_repair != false && WatchesActivity(config),
+          config.auto_recompute};
 }
 
 // A round of the census waits seconds for a silent node. Only a report of the present term is
@@ -79,6 +100,7 @@ void Supervisor::Tick() {
   disks_.Tick();
   verdicts_.Tick();
   if (gaps_) gaps_->Tick();
+  if (drives_deletes_) delete_driver_.Tick();
   if (const auto term = send_leader_hint_ ? terms_.current() : nullptr) {
     SendLeaderHints(*term, store_, *census_.report(), clock_.Now(), send_leader_hint_);
   }
@@ -89,6 +111,7 @@ void Supervisor::Tick() {
 void Supervisor::Stop() {
   terms_.Stop();
   if (gaps_) gaps_->Stop();
+  delete_driver_.Stop();
   verdicts_.Stop();
   census_.Stop();
   verifier_.Stop();

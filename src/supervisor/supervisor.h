@@ -18,6 +18,7 @@
 #include "config/config.h"
 #include "store/leader_term.h"
 #include "supervisor/census/census.h"
+#include "supervisor/deletes/delete_driver.h"
 #include "supervisor/disks/return_watch.h"
 #include "supervisor/gaps/gap_mender.h"
 #include "supervisor/gateways/leader_hints.h"
@@ -53,6 +54,9 @@ struct SupervisorEffects {
   SendLeaderHint send_leader_hint = nullptr;
   /// Without it, no gap is recorded or closed.
   gaps::StatementRunner run_statement = nullptr;
+  supervisor::deletes::OrderSender send_order = nullptr;  ///< Without it, no delete is driven.
+  /// Waits briefly until the data nodes have that metadata. Optional.
+  std::function<void(MetaIndex)> await_polls = nullptr;
   std::stop_token stop{};  ///< Interrupts the calls to data nodes.
 };
 
@@ -70,6 +74,7 @@ class Supervisor {
   [[nodiscard]] Census& census() { return census_; }
   [[nodiscard]] JobDriver& jobs() { return jobs_; }
   [[nodiscard]] DeleteWatch& deletes() { return deletes_; }
+  [[nodiscard]] supervisor::deletes::DeleteDriver& delete_driver() { return delete_driver_; }
   [[nodiscard]] Verifier& verifier() { return verifier_; }
   [[nodiscard]] ReturnWatch& disks() { return disks_; }
   [[nodiscard]] VerdictDesk& verdicts() { return verdicts_; }
@@ -80,11 +85,14 @@ class Supervisor {
   void Stop();
 
  private:
+  [[nodiscard]] gaps::GapEnvironment EnvironmentOfGaps(const server::ShardsConfig& config,
+                                                       const SupervisorEffects& effects);
   void PublishFirstReport();
 
   const store::Store& store_;
   const Clock& clock_;
   const SendLeaderHint send_leader_hint_;
+  const bool drives_deletes_;
   store::TermWatch terms_;
   ReplicatedJobStore job_store_;
   LossInference inference_;
@@ -96,6 +104,7 @@ class Supervisor {
   ReturnWatch disks_;
   VerdictDesk verdicts_;
   std::optional<gaps::GapMender> gaps_;
+  supervisor::deletes::DeleteDriver delete_driver_;
   Observer observer_;
   PeriodicTask first_report_;
 };

@@ -43,6 +43,6 @@ function(almanac_scenario name)
   endif()
 endfunction()
 
-foreach(folder answers backups basics clients day disks jobs reboots restores servers status sweeps upgrades)
+foreach(folder answers backups basics clients day deletes disks jobs reboots restores servers status sweeps upgrades)
   add_subdirectory(${folder})
 endforeach()

@@ -150,6 +150,7 @@ const std::vector<Route>& Routes() {
       {"GET", "/data-ready", Right::kNone, WhenClosing::kServe, kDebug, routes::DataReady},
       {"GET", "/read-verdict", Right::kInternal, WhenClosing::k503, kDebug,
        routes::AwaitReadVerdict},
+      {"POST", "/delete", Right::kInternal, WhenClosing::k503, kDebug, routes::RunDelete},
       {"POST", "/add-data", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::AddData},
       {"POST", "/remove-data", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::RemoveData},
       {"POST", "/update-data", Right::kAddRemoveNode, WhenClosing::k503, kInfo, routes::UpdateData},

@@ -33,6 +33,7 @@
 #include "server/watch/watch_hub.h"
 #include "store/store.h"
 #include "supervisor/census/inventory.h"
+#include "supervisor/deletes/delete_driver.h"
 #include "supervisor/gateways/verdict_desk.h"
 #include "supervisor/orders/shard_moves.h"
 
@@ -95,6 +96,7 @@ struct DataServices {
   supervisor::Verifier& verifier;
   std::function<Status(NodeId)> renew_marker;  ///< ReturnWatch::RenewMarker().
   supervisor::VerdictDesk& verdicts;
+  supervisor::deletes::DeleteDriver& deletes;
   ExpiryGuard& expiries;
   supervisor::fitness::ReadinessDesk& readiness;
 };

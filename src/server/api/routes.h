@@ -56,6 +56,7 @@ void DataReady(const CallPtr& call);
 
 // routes_gateways.cc
 void AwaitReadVerdict(const CallPtr& call);
+void RunDelete(const CallPtr& call);
 
 // routes_census.cc
 void ShowDataNodes(const CallPtr& call);

@@ -15,6 +15,7 @@
 #include "base/text/shell_word.h"
 #include "model/backups/restores.h"
 #include "model/conditions/evidence.h"
+#include "model/conditions/gaps.h"
 #include "model/conditions/maintenance.h"
 #include "model/jobs/barrier_database.h"
 #include "model/jobs/shard_jobs.h"
@@ -152,7 +153,7 @@ std::string AdviceOnLongDelete(const supervisor::CensusReport& census) {
            "), with SIGKILL if necessary, and repeat the statement before you run heal";
   }
   return "wait, because a large delete is slow; if it lasts, see "
-         "docs/data_nodes.md#a-delete-can-deadlock-a-shard to find out whether it is deadlocked, "
+         "docs/deletes.md#a-node-hangs to find out whether it is deadlocked, "
          "and on which node";
 }
 
@@ -182,6 +183,32 @@ void AddLongDeletes(const ClusterFacts& facts, std::vector<HealthReason>* out) {
   }
 }
 
+void AddUnsettledDeletes(const ClusterFacts& facts, std::vector<HealthReason>* out) {
+  std::set<std::string> unsettled;
+  std::set<std::string> running;
+  for (const model::RecordedDelete& each : model::GapsOf(*facts.cluster).deletes) {
+    if (each.stage == model::DeleteStage::kCut || each.stage == model::DeleteStage::kUnequal)
+      unsettled.insert(each.database);
+    if (each.stage == model::DeleteStage::kRunning &&
+        Duration(facts.now.unix_nanos - each.at) >= kLongDeleteAge)
+      running.insert(each.database);
+  }
+  const auto name = [](const std::set<std::string>& names) {
+    return supervisor::placement::NameDatabases({names.begin(), names.end()});
+  };
+  if (!running.empty()) {
+    out->push_back({.code = "delete-running",
+                    .text = "a delete in " + name(running) + " has been running for over a minute",
+                    .advice = AdviceOnLongDelete(*facts.health.census)});
+  }
+  if (unsettled.empty()) return;
+  out->push_back({.code = "delete-unsettled",
+                  .text = "the replicas of " + name(unsettled) +
+                          " may differ, because a delete was interrupted or has met writes",
+                  .advice = "wait; the leader makes them equal once all owners run, and no job "
+                            "works on their shards"});
+}
+
 }  // namespace
 
 std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
@@ -197,6 +224,7 @@ std::vector<HealthReason> StatusNotes(const ClusterFacts& facts,
                    "if they are right, restart one data node, which ends its long back-off"});
   }
   AddLongDeletes(facts, &notes);
+  AddUnsettledDeletes(facts, &notes);
   AddCopyNotes(facts, &notes);
   AddDelayedDeletions(facts, &notes);
   AddUploads(*facts.cluster, &notes);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "datanode/point_encoder.h"
 #include "supervisor/copies/compared_copy.h"
 #include "supervisor/copies/incremental_scan.h"
 #include "supervisor/copies/merge_join.h"
@@ -173,8 +174,11 @@ class GapFill {
   }
 
   Attempt<> Settle(const ValueBatch& batch) {
-    const auto is_lacking = [](const Value& value) {
-      return !value.is_stale && value.file.destination == 0;
+    const auto is_lacking = [&](const Value& value) {
+      return !value.is_stale && value.file.destination == 0 &&
+             (!range_.takes ||
+              range_.takes(datanode::KeyParts::Of(batch.NameOf(value).key).QueriedMeasurement(),
+                           value.time));
     };
     if (std::ranges::none_of(batch.values(), is_lacking)) return {};
     for (const Side side : kBothSides) copies_[side].BeginBatch();

@@ -107,6 +107,8 @@ struct FillRange {
   /// Runs with the first and the last time of some values, before they are written. If it returns
   /// a reason, the fill ends with kRetry.
   std::function<std::string(std::int64_t first, std::int64_t last)> announce = nullptr;
+  /// If set, the fill leaves out the values for which it returns false.
+  std::function<bool(std::string_view measurement, std::int64_t time)> takes = nullptr;
 };
 
 struct MergeOptions {

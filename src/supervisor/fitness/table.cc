@@ -142,6 +142,7 @@ constexpr auto kVariants = std::to_array<Variant>({
     {kRecompute, kReplica, {},
      {kHung, kOtherDisk, kJoining, kQueued, kHandoffDropped, kWritesMissed, kLogLost, kUnloaded,
       kClaimed}},
+    {kDelete, kSource, {}, {kDetached, kUnloaded, kClaimed}},
 });
 // clang-format on
 
@@ -151,7 +152,8 @@ constexpr auto kPurposeNames = std::to_array<std::string_view>(
      "stop",        "give-up",       "sole-replica",  "removal-heir",
      "auto-repair", "repair-source", "refill-source", "auto-refill-source",
      "marker",      "service",       "own-stop",      "auto-heal",
-     "sole-backup", "fill-source",   "fill-target",   "recompute"});
+     "sole-backup", "fill-source",   "fill-target",   "recompute",
+     "delete"});
 
 /// For each purpose, the conditions that make a node or a copy unfit for it.
 constexpr auto kBarsOfPurposes = [] {

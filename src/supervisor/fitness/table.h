@@ -47,6 +47,7 @@ enum class Purpose : std::uint8_t {
   kFillSource,  ///< kSource in the fill of a gap, which needs a copy that has all its handoff.
   kFillTarget,  ///< kHeir in the fill of a gap.
   kRecompute,   ///< kReplica, for a copy from which stored results are computed.
+  kDelete,      ///< kSource, for a copy that is open, so that a delete reaches all its points.
 };
 
 /// The conditions of a node come first, and also hold for each of its copies. A condition *bars* a

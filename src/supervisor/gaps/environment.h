@@ -35,10 +35,9 @@ struct GapEnvironment {
   const Clock& clock;
   Random& random;
   copies::ShardCopies& copies;
-  /// These three are the census's and the delete watch's functions of the same names.
+  /// These two are the census's functions of the same names.
   std::function<std::shared_ptr<const CensusReport>()> report;
   std::function<Certainty(const DataNodeReport&)> absence_since;
-  std::function<std::set<std::string>(Instant)> find_deleting;
   StatementRunner run_statement;
   bool fills = true;
   bool recomputes = true;

@@ -15,8 +15,7 @@
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "supervisor/gaps/copy_gaps.h"
-#include "supervisor/gaps/repair_guard.h"
-#include "supervisor/gaps/result_bars.h"
+#include "supervisor/gaps/repair_claim.h"
 #include "supervisor/jobs/removal_window.h"
 
 namespace almanac::supervisor::gaps {
@@ -49,7 +48,9 @@ class Fill {
         judge_(judge),
         gap_(gap),
         shard_(model::FindShard(judge.cluster(), gap.shard)),
-        guard_(env, term, judge.cluster(), {shard_.database->name}) {}
+        claim_(env, term, judge.cluster(), {{shard_.database->name}, gap.shard, true}) {}
+
+  [[nodiscard]] bool may_begin() const { return claim_.WhyStop().empty(); }
 
   /// Returns whether the gap is done with.
   bool Run() {
@@ -58,6 +59,7 @@ class Fill {
                             gap_.is_last_minute() ? gap_.until : env_.now()};
     if (gap_.has_source_stopped()) range.earliest = earliest;
     range.announce = std::bind_front(&Fill::Announce, this);
+    range.takes = std::bind_front(&Fill::Takes, this);
     const copies::Pair pair{IdentityWithOwners(judge_.cluster(), gap_.shard),
                             NodeOf(gap_.source).node.tcp_address,
                             NodeOf(gap_.target).node.tcp_address};
@@ -66,7 +68,7 @@ class Fill {
     const copies::MergeReport report =
         range.since > range.until
             ? copies::MergeReport{copies::Outcome::kDone}
-            : env_.copies.Merge(pair, {.fill = range}, progress, term_.stop());
+            : env_.copies.Merge(pair, {.fill = range}, progress, claim_.stop());
     using enum copies::Outcome;
     // What a refusal leaves is for the comparison to report.
     const bool is_done =
@@ -93,12 +95,21 @@ class Fill {
         model::BusyShards(model::JobsOf(*cluster)).contains(gap_.shard)) {
       return "the shard has changed, or a job works on it";
     }
-    return guard_.WhyStop();
+    return claim_.WhyStop();
   }
 
-  // Only a fill that has values to write makes a DELETE fail.
+  // A node can forget a delete, as after an I/O error.
+  [[nodiscard]] bool Takes(std::string_view measurement, UnixNanos time) const {
+    const auto may_have_named = [&](const model::RecordedDelete& each) {
+      return each.first <= time && time <= std::min(each.last, each.at) &&
+             each.database == shard_.database->name && gap_.shard <= each.last_shard &&
+             (each.measurements.empty() || std::ranges::contains(each.measurements, measurement));
+    };
+    return std::ranges::none_of(model::GapsOf(judge_.cluster()).deletes, may_have_named);
+  }
+
   std::string Announce(UnixNanos first, UnixNanos last) {
-    if (std::string why = guard_.Acquire(); !why.empty()) return why;
+    if (std::string why = WhyStop(); !why.empty()) return why;
     written_ = {std::min(written_.from, first), std::max(written_.until, last + 1)};
     const auto cluster = env_.store.cluster();
     const CopyGap* stored = model::GapsOf(*cluster).Find(gap_);
@@ -137,7 +148,7 @@ class Fill {
   const fitness::Judge& judge_;
   const CopyGap gap_;
   const model::ShardView shard_;
-  RepairGuard guard_;
+  const RepairClaim claim_;
   Range written_{model::kMaxTime, model::kMinTime};
 };
 
@@ -165,7 +176,9 @@ void FillGaps(const GapEnvironment& env, store::LeaderTerm& term) {
     if (gap == nullptr || gap->stage == CopyGapStage::kFilled || env.clock.Now() < pause.until)
       continue;
     if (env.fills && WhyDeletesAreUnseen(*cluster).empty() && WhyNotFill(*judge, *gap).empty()) {
-      const bool is_done = Fill(env, term, *judge, *gap).Run();
+      Fill fill(env, term, *judge, *gap);
+      if (!fill.may_begin()) continue;
+      const bool is_done = fill.Run();
       pause.length = is_done ? Duration()
                              : std::clamp<Duration>(2 * pause.length, kFillPauseMin, kFillPauseMax);
       pause.until = env.clock.Now() + pause.length;

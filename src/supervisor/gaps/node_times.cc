@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "datanode/fixed_texts.h"
 #include "model/conditions/maintenance.h"
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
@@ -14,28 +13,22 @@ namespace almanac::supervisor::gaps {
 
 namespace {
 
-/// A gateway reports every few seconds, and finds a new leader within this time.
-constexpr std::chrono::seconds kReportPatience{20};
 /// It bounds the fill after a stop that no running server has seen.
 constexpr UnixNanos kAliveNoteEvery = 5 * kMinute;
 
 class NodeReviewer {
  public:
-  NodeReviewer(const model::Cluster& cluster, const CensusReport& report,
-               const DeleteAccounts& accounts, const Clock& clock)
+  NodeReviewer(const model::Cluster& cluster, const CensusReport& report, const Clock& clock)
       : cluster_(cluster),
         record_(model::GapsOf(cluster)),
         noted_(model::ObservationsOf(cluster)),
         report_(report),
-        accounts_(accounts),
-        instant_(clock.Now()),
         now_(clock.WallNow().unix_nanos) {}
 
   NodeReview Run(const std::map<NodeId, LastHeard>& heard) && {
     for (const model::NodeTimes& times : record_.nodes) {
       if (model::FindDataNode(cluster_.public_state(), times.node) != nullptr) continue;
       out_.changes.nodes.push_back(times);  // Apply() erases it.
-      if (times.silent_since != 0) NoteBlind(times.node, times.silent_since);
     }
     for (const DataNodeReport& node : report_.nodes) {
       const NodeId id = node.node.id;
@@ -43,81 +36,13 @@ class NodeReviewer {
       const LastHeard last = heard.contains(id) ? heard.at(id) : LastHeard();
       model::NodeTimes times = record_.TimesOf(id);
       FollowAbsence(times);
-      if (FollowGateway(node, last, times)) FollowProcess(node, last, times);
+      if (node.state != DataNodeState::kDown && node.last_contact) FollowProcess(node, last, times);
       if (times != record_.TimesOf(id)) out_.changes.nodes.push_back(std::move(times));
     }
     return std::move(out_);
   }
 
  private:
-  void NoteBlind(NodeId node, UnixNanos since) {
-    const auto has_watched = [&](const model::NodeTimes& other) {
-      const model::Absence absence = noted_.AbsenceOf(other.node);
-      const auto account = accounts_.gateways.find(other.node);
-      return other.node != node && account != accounts_.gateways.end() &&
-             account->second.process == other.gateway && other.silent_since == 0 &&
-             other.watched_since <= since && !absence.is_away() && absence.returned_at <= since;
-    };
-    if (record_.DeletedAt("") != 0 && std::ranges::count_if(record_.nodes, has_watched) < 2) {
-      NoteUnseenDelete();
-    }
-  }
-
-  /// In a cluster without users' databases, there was nothing to delete.
-  void NoteUnseenDelete() {
-    const bool has_monitor = model::FindDatabase(cluster_, kMonitorDatabaseName) != nullptr;
-    const bool is_empty = cluster_.public_state().databases.size() == (has_monitor ? 1U : 0U);
-    out_.changes.deletions.push_back({"", is_empty ? 1 : now_});
-  }
-
-  /// Returns false while it is not known which gateway stands before the node's present process.
-  bool FollowGateway(const DataNodeReport& node, const LastHeard& last, model::NodeTimes& times) {
-    if (node.state == DataNodeState::kDown || !node.last_contact) {
-      if (node.state == DataNodeState::kDown && times.silent_since != 0 && times.gateway != 0) {
-        NoteBlind(times.node, std::exchange(times.silent_since, 0));
-      }
-      return false;
-    }
-    const auto found = accounts_.gateways.find(times.node);
-    const GatewayAccount account =
-        found == accounts_.gateways.end() ? GatewayAccount() : found->second;
-    const Instant expected = std::max({report_.leads_since, account.heard_at,
-                                       node.presence.returned_at.value_or(Instant::min())});
-    if (!node.gateway_start || instant_ - expected > kReportPatience) {
-      if (times.silent_since == 0)
-        times.silent_since = now_ - Duration(instant_ - expected).count();
-      return true;
-    }
-    if (account.process == 0 || account.heard_at < node.presence.start.after) return false;
-    if (account.process != times.gateway && !ReplaceGateway(node, account, last, times))
-      return false;
-    times.silent_since = 0;
-    return true;
-  }
-
-  bool ReplaceGateway(const DataNodeReport& node, const GatewayAccount& account,
-                      const LastHeard& last, model::NodeTimes& times) {
-    if (times.gateway == 0) {
-      const auto is_watched = [](const model::NodeTimes& other) { return other.gateway != 0; };
-      if (std::ranges::count_if(record_.nodes, is_watched) < 2) NoteUnseenDelete();
-      if (times.silent_since != 0 && times.silent_since < account.started)
-        NoteBlind(times.node, times.silent_since);
-    } else if (times.silent_since != 0) {
-      NoteBlind(times.node, times.silent_since);
-    } else {
-      const bool is_read = node.reading.value && node.reading.asked.unix_nanos >= account.started;
-      if (!is_read && !node.hides_statistics) return false;
-      if (!is_read || times.started == 0 || StartOf(*node.reading.value) == times.started) {
-        NoteBlind(times.node,
-                  std::max(last.Before(account.started) - Duration(kReportPatience).count(),
-                           times.watched_since));
-      }
-    }
-    times.gateway = account.process;
-    times.watched_since = account.started;
-    return true;
-  }
-
   void FollowAbsence(model::NodeTimes& times) {
     const model::Absence absence = noted_.AbsenceOf(times.node);
     // An absence from before the record began is no news.
@@ -182,7 +107,7 @@ class NodeReviewer {
     if (absence.started == started) times.stopped_at = 0;
     const std::optional<WorkloadRates> rates =
         node.activity ? node.activity->workload.rates : std::nullopt;
-    if (times.gateway != 0 && rates && rates->points > 0 &&
+    if (node.gateway_start && rates && rates->points > 0 &&
         node.reading.asked.unix_nanos >= std::max(times.alive_at, started) + kAliveNoteEvery) {
       times.alive_at = node.reading.asked.unix_nanos;
     }
@@ -192,8 +117,6 @@ class NodeReviewer {
   const model::Gaps& record_;
   const model::Observations& noted_;
   const CensusReport& report_;
-  const DeleteAccounts& accounts_;
-  const Instant instant_;
   const UnixNanos now_;
   NodeReview out_;
 };
@@ -207,9 +130,8 @@ void LastHeard::Update(const DataNodeReport& node) {
 }
 
 NodeReview ReviewNodes(const model::Cluster& cluster, const CensusReport& report,
-                       const DeleteAccounts& accounts, const std::map<NodeId, LastHeard>& heard,
-                       const Clock& clock) {
-  return NodeReviewer(cluster, report, accounts, clock).Run(heard);
+                       const std::map<NodeId, LastHeard>& heard, const Clock& clock) {
+  return NodeReviewer(cluster, report, clock).Run(heard);
 }
 
 bool IsAbsenceNoted(const model::Cluster& cluster, NodeId node) {

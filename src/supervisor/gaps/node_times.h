@@ -1,12 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps model::NodeTimes current, and finds the times in which a DELETE may have gone unseen.
-//
-// A node sends each DELETE to all others, whose gateways report it. A node that runs while its
-// gateway cannot account for that time is *blind*. Two other gateways make up for it, because each
-// of them sees the statements of the other's node. A host that is off is not blind, and neither is
-// a gateway that waits for a leader, because it keeps its reports.
+// Keeps model::NodeTimes current.
 //
 // Layer: supervisor/gaps. Pure.
 #pragma once
@@ -19,7 +14,6 @@
 #include "model/conditions/gaps.h"
 #include "supervisor/census/census_report.h"
 #include "supervisor/gaps/times.h"
-#include "supervisor/gateways/delete_desk.h"
 
 namespace almanac::supervisor::gaps {
 
@@ -51,7 +45,6 @@ struct NodeReview {
 
 /// `report` is the leader's, and `cluster` is at least as new.
 [[nodiscard]] NodeReview ReviewNodes(const model::Cluster& cluster, const CensusReport& report,
-                                     const DeleteAccounts& accounts,
                                      const std::map<NodeId, LastHeard>& heard, const Clock& clock);
 
 /// Whether the record has taken in the node's last absence.

@@ -11,7 +11,7 @@
 #include "datanode/throttle.h"
 #include "model/lease.h"
 #include "supervisor/gaps/failed_runs.h"
-#include "supervisor/gaps/repair_guard.h"
+#include "supervisor/gaps/repair_claim.h"
 #include "supervisor/gaps/result_gaps.h"
 #include "supervisor/gaps/sources.h"
 
@@ -89,12 +89,10 @@ class Turn {
                                   lease == nullptr ? NodeId() : lease->owner);
     if (!node) return Wait(Stage::kPending, node.error());
     if (unseen.empty()) {
-      if (std::string why =
-              guard_.emplace(env_, term_, facts_.cluster, query_.Databases()).Acquire();
-          !why.empty()) {
-        attempts_.next_at = env_.clock.Now() + kAfterFailedWindow;
+      const DeleteDesk::Work work{query_.Databases()};
+      if (std::string why = claim_.emplace(env_, term_, facts_.cluster, work).WhyStop();
+          !why.empty())
         return Wait(Stage::kPending, std::move(why));
-      }
     }
     return RunWindows(judge_.census().Find(*node)->node);
   }
@@ -120,7 +118,7 @@ class Turn {
     const UnixNanos first = next_;
     for (const Instant end = env_.clock.Now() + kRecomputeTurn;
          next_ < gap_.until && env_.clock.Now() < end;) {
-      if (HasAnyNodeLeft() || (guard_ && !guard_->WhyStop().empty())) break;
+      if (HasAnyNodeLeft() || (claim_ && !claim_->WhyStop().empty())) break;
       const Schedule::Step step = query_.schedule.StepFrom(next_);
       const Instant began = env_.clock.Now();
       const Status written = RunWindow(node, {next_, std::min(step.window.until, gap_.until)});
@@ -130,7 +128,7 @@ class Turn {
       // The node spends at most half of its time on what no operator has asked for.
       const Duration pause = gap_.order == 0 ? env_.clock.Now() - began : Duration();
       if (!datanode::PauseUnlessStopped(env_.clock, std::min<Duration>(pause, end - began),
-                                        term_.stop()))
+                                        claim_ ? claim_->stop() : term_.stop()))
         break;
       attempts_.next_at = began + 2 * pause;
     }
@@ -178,7 +176,7 @@ class Turn {
   Attempts::OfGap& attempts_;
   const RerunQuery& query_;
   UnixNanos next_;
-  std::optional<RepairGuard> guard_;
+  std::optional<RepairClaim> claim_;
 };
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "supervisor/gaps/result_bars.h"
 #include "supervisor/gaps/run_watch.h"
 #include "supervisor/gaps/sources.h"
+#include "supervisor/gateways/delete_desk.h"
 
 namespace almanac::supervisor::gaps {
 
@@ -150,10 +151,10 @@ void Recorder::Update(store::LeaderTerm* term) {
   UpdateSightings(*report, &kept->queues);
   // What a failed commit would have recorded is found again.
   TermState state = *kept;
-  const DeleteAccounts accounts = desk->accounts();
-  NodeReview review = ReviewNodes(*cluster, *report, accounts, heard_, env_.clock);
+  const DeleteDesk::Unordered unordered = desk->unordered();
+  NodeReview review = ReviewNodes(*cluster, *report, heard_, env_.clock);
   model::NoteGaps& changes = review.changes;
-  for (const auto& [database, time] : accounts.deletions) {
+  for (const auto& [database, time] : unordered) {
     // The first entry for every database says that the record has begun.
     if (!database.empty() || model::GapsOf(*cluster).DeletedAt("") != 0)
       changes.deletions.push_back({database, time});
@@ -167,7 +168,7 @@ void Recorder::Update(store::LeaderTerm* term) {
   AddFailedRuns(*cluster, *report, *term->Keep<FailedRuns>(), state, &changes);
   AddExposure(*cluster, *report, review.shaken, state, &changes);
   if (!env_.Commit(std::move(changes))) return;
-  desk->NoteRecorded(accounts);
+  desk->NoteRecorded(unordered);
   state.runner = {};
   state.has_begun = true;
   *kept = std::move(state);

@@ -125,6 +125,20 @@ class BarFinder {
       add(database, "it precedes a DELETE or DROP in database " + database);
     }
     add("", "it precedes a time in which the leader could not see a DELETE");
+    for (const model::RecordedDelete& each : model::GapsOf(cluster_).deletes) {
+      const auto is_named = [&](const influxql::Measurement& used) {
+        return used.database == each.database &&
+               (used.name.empty() || each.measurements.empty() ||
+                std::ranges::contains(each.measurements, used.name));
+      };
+      const Range points{each.first, ClampedSum(std::min(each.last, each.at), 1)};
+      if (each.at > forced_at && !points.empty() &&
+          (std::ranges::any_of(query_.sources, is_named) ||
+           std::ranges::any_of(query_.targets, is_named))) {
+        AddPoints(Bar::Kind::kDeleted, points,
+                  "it precedes a DELETE or DROP in database " + each.database);
+      }
+    }
   }
 
   const model::Cluster& cluster_;
@@ -138,19 +152,6 @@ class BarFinder {
 std::vector<Bar> FindBars(const model::Cluster& cluster, const RerunQuery& query,
                           const model::ResultGap& gap, UnixNanos now) {
   return BarFinder(cluster, query, now).Find(gap);
-}
-
-std::string WhyDeletesAreUnseen(const model::Cluster& cluster) {
-  const std::vector<model::Node>& nodes = cluster.public_state().data_nodes->nodes;
-  if (nodes.size() < 2) return "the leader sees no DELETE in a cluster with one data node";
-  for (const model::Node& node : nodes) {
-    const model::NodeTimes times = model::GapsOf(cluster).TimesOf(node.id);
-    if (times.gateway == 0 || times.silent_since != 0) {
-      return "the leader sees no DELETE, because " + node.tcp_address +
-             " has no gateway that reports them";
-    }
-  }
-  return "";
 }
 
 DividedGap Divide(Range range, const std::vector<Bar>& bars) {

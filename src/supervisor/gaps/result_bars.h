@@ -34,9 +34,6 @@ struct Bar {
 [[nodiscard]] std::vector<Bar> FindBars(const model::Cluster& cluster, const RerunQuery& query,
                                         const model::ResultGap& gap, UnixNanos now);
 
-/// Why the leader would not notice a DELETE now; empty if it would.
-[[nodiscard]] std::string WhyDeletesAreUnseen(const model::Cluster& cluster);
-
 struct DividedGap {
   std::vector<Range> open{};
   std::vector<Bar> barred{};  ///< Cut to the range, without overlaps.

@@ -22,7 +22,7 @@ using Stage = model::ResultGapStage;
 class ResultGaps : public ::testing::Test, protected GapState {
  protected:
   ResultGaps() : GapState(2) {
-    Apply(model::NoteGaps{.deletions = {{"", now}}, .nodes = {{NodeId(1), 1}, {NodeId(2), 1}}});
+    Apply(model::NoteDeletes{.ports = {{NodeId(1), true}, {NodeId(2), true}}});
     now = Minute(100);
   }
   [[nodiscard]] UnixNanos Minute(std::int64_t number) const { return start_ + number * kMinute; }
@@ -158,6 +158,32 @@ TEST_F(ResultGaps, LeaveOutWhatPrecedesADeleteEvenInTheMiddleOfTheirRun) {
   EXPECT_EQ(Run(), "sums 20-30; ");
   EXPECT_EQ(Review(), "sums 10-20 left out unless forced; ");
   EXPECT_TRUE(NeedsOperator(record().results.front(), now));
+}
+
+TEST_F(ResultGaps, AreBarredOnlyByADeleteOfTheirMeasurementsAndTimes) {
+  CreateSums();
+  const auto remove = [this](const std::string& measurement, std::int64_t from,
+                             std::int64_t until) {
+    Apply(
+        model::BeginDelete{{index.value(), "db", {measurement}, Minute(from), Minute(until) - 1}});
+    Apply(model::NoteDeletes{.deletes = {{record().deletes.back().id}}});
+  };
+  remove("other", 0, 100);
+  remove("m", 70, 80);
+  EXPECT_EQ(Open(Stage::kRuns, 12, 58), "sums 10-50; ");
+  remove("sums", 20, 30);
+  remove("m", 45, 46);
+  EXPECT_EQ(Review(),
+            "sums 10-20; sums 20-30 left out unless forced; sums 30-40; sums 40-50 left out unless "
+            "forced; ");
+}
+
+TEST_F(ResultGaps, OutlastTheJoiningOfANode) {
+  CreateSums();
+  EXPECT_EQ(Open(Stage::kRuns, 12, 58), "sums 10-50; ");
+  Apply(model::CreateDataNode{"d3:8086", "d3:8088"});
+  Apply(model::NoteDeletes{.ports = {{NodeId(3), true}}});
+  EXPECT_EQ(Review(), "sums 10-50; ");
 }
 
 TEST_F(ResultGaps, AreForcedOnlyPastTheDeletesBeforeTheOrder) {

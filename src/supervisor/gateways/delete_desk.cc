@@ -3,109 +3,103 @@
 #include "supervisor/gateways/delete_desk.h"
 
 #include <algorithm>
-
-#include "model/lookups.h"
+#include <chrono>
+#include <utility>
 
 namespace almanac::supervisor {
 
 namespace {
 
-/// A gateway reports once in wire::kReadVerdictHold, and keeps a guard for four times as long.
-constexpr Duration kReportLife = 2 * wire::kReadVerdictHold;
+constexpr int kFillStopsMax = 2;
+constexpr std::chrono::seconds kDeleteSeriesMax{45};
+/// A node can take 10 s to begin compacting a shard that it has reopened.
+constexpr std::chrono::seconds kDeleteSeriesPause{15};
 
 }  // namespace
 
-void DeleteDesk::Note(NodeId node, const wire::DeleteReport& report, const model::Cluster& cluster,
-                      const Clock& clock) {
-  const std::int64_t now = clock.WallNow().unix_nanos;
+bool DeleteDesk::HasTurnOver(const Work& work, const std::string& database) const {
+  const auto turn = turns_.find(database);
+  return turn != turns_.end() && work.databases.contains(database) &&
+         (work.shard == ShardId() || std::ranges::binary_search(turn->second, work.shard));
+}
+
+DeleteDesk::Claim DeleteDesk::TryClaim(Work work) {
   const std::lock_guard lock(mutex_);
-  GatewayAccount& account = accounts_.gateways[node];
-  if (account.process != report.process) {
-    account = {report.process, now - Duration(report.uptime).count()};
+  for (const std::string& database : work.databases) {
+    if (HasTurnOver(work, database)) return nullptr;
   }
-  // A request that the gateway has given up can arrive after the next one.
-  if (report.sequence < account.sequence) return;
-  const bool has_news = report.sequence > account.sequence;
-  account.heard_at = clock.Now();
-  account.sequence = report.sequence;
-  account.guard = report.guard;
-  account.running.clear();
-  for (const wire::DeleteReport::Entry& entry : report.entries) {
-    // If the shard is gone, the entry that has dropped it has recorded its database.
-    const model::ShardView shard = model::FindShard(cluster, ShardId(entry.shard));
-    if (entry.shard != 0 && !shard) continue;
-    const std::string& database = shard ? shard.database->name : entry.database;
-    if (entry.is_running) account.running.insert(database);
-    if (!has_news) continue;
-    std::int64_t& time = accounts_.deletions[database];
-    time = std::max(time, entry.is_running ? now : now - Duration(entry.age).count());
+  const auto entry = claims_.insert(claims_.end(), std::move(work));
+  return {&*entry, [desk = shared_from_this(), entry](const Work* ended) {
+            const std::lock_guard ending(desk->mutex_);
+            if (ended->is_fill && ended->stop.stop_requested()) {
+              ++desk->stopped_fills_[ended->shard];
+            } else if (ended->is_fill) {
+              desk->stopped_fills_.erase(ended->shard);
+            }
+            desk->claims_.erase(entry);
+          }};
+}
+
+DeleteDesk::Turn DeleteDesk::TryTurn(const std::string& database, std::vector<ShardId> shards) {
+  const std::lock_guard lock(mutex_);
+  if (!turns_.emplace(database, std::move(shards)).second) return nullptr;
+  for (Work& work : claims_) {
+    if (HasTurnOver(work, database)) work.stop.request_stop();
   }
+  return {this, [desk = shared_from_this(), database](const DeleteDesk*) {
+            const std::lock_guard ending(desk->mutex_);
+            desk->turns_.erase(database);
+          }};
 }
 
-DeleteAccounts DeleteDesk::accounts() const {
+bool DeleteDesk::IsClaimed(const std::string& database) const {
   const std::lock_guard lock(mutex_);
-  return accounts_;
+  return std::ranges::any_of(claims_,
+                             [&](const Work& work) { return HasTurnOver(work, database); });
 }
 
-void DeleteDesk::NoteRecorded(const DeleteAccounts& taken) {
+ShardId DeleteDesk::FindProtectedFill(const std::vector<ShardId>& shards) const {
   const std::lock_guard lock(mutex_);
-  for (const auto& [database, time] : taken.deletions) {
-    if (accounts_.deletions[database] <= time) accounts_.deletions.erase(database);
+  for (const Work& work : claims_) {
+    const auto stops = stopped_fills_.find(work.shard);
+    if (work.is_fill && stops != stopped_fills_.end() && stops->second >= kFillStopsMax &&
+        std::ranges::binary_search(shards, work.shard)) {
+      return work.shard;
+    }
   }
-  for (const auto& [node, then] : taken.gateways) {
-    GatewayAccount& account = accounts_.gateways.at(node);
-    if (account.process == then.process) account.recorded = then.sequence;
+  return {};
+}
+
+bool DeleteDesk::NeedsPause(const std::string& database, Instant now) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = series_.find(database);
+  return found != series_.end() && now < found->second.ended + kDeleteSeriesPause &&
+         found->second.ended - found->second.began >= kDeleteSeriesMax;
+}
+
+void DeleteDesk::NoteEnd(const std::string& database, Instant now) {
+  const std::lock_guard lock(mutex_);
+  std::erase_if(series_,
+                [&](const auto& each) { return now >= each.second.ended + kDeleteSeriesPause; });
+  series_.try_emplace(database, Series{now, now}).first->second.ended = now;
+}
+
+void DeleteDesk::NoteUnordered(const std::string& database, WallTime now) {
+  const std::lock_guard lock(mutex_);
+  std::int64_t& time = unordered_[database];
+  time = std::max(time, now.unix_nanos);
+}
+
+DeleteDesk::Unordered DeleteDesk::unordered() const {
+  const std::lock_guard lock(mutex_);
+  return unordered_;
+}
+
+void DeleteDesk::NoteRecorded(const Unordered& committed) {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [database, time] : committed) {
+    if (unordered_[database] <= time) unordered_.erase(database);
   }
-}
-
-std::uint64_t DeleteDesk::RecordedOf(NodeId node, std::uint64_t process) const {
-  const std::lock_guard lock(mutex_);
-  const auto found = accounts_.gateways.find(node);
-  return found != accounts_.gateways.end() && found->second.process == process
-             ? found->second.recorded
-             : 0;
-}
-
-wire::DeleteGuard DeleteDesk::guard() const {
-  const std::lock_guard lock(mutex_);
-  wire::DeleteGuard all{last_guard_};
-  for (const auto& [id, databases] : guards_) all.databases.append_range(databases);
-  return all;
-}
-
-std::uint64_t DeleteDesk::Guard(const std::set<std::string>& databases, std::uint64_t first_id) {
-  const std::lock_guard lock(mutex_);
-  last_guard_ = last_guard_ == 0 ? first_id : last_guard_ + 1;
-  guards_[last_guard_] = databases;
-  return last_guard_;
-}
-
-void DeleteDesk::Release(std::uint64_t id) {
-  const std::lock_guard lock(mutex_);
-  guards_.erase(id);
-  ++last_guard_;
-}
-
-bool DeleteDesk::IsGuarded(std::uint64_t id, const std::vector<NodeId>& nodes, Instant now) const {
-  const std::lock_guard lock(mutex_);
-  return std::ranges::all_of(nodes, [&](NodeId node) {
-    const auto found = accounts_.gateways.find(node);
-    return found != accounts_.gateways.end() && found->second.guard >= id &&
-           found->second.guard <= last_guard_ && now - found->second.heard_at < kReportLife;
-  });
-}
-
-bool DeleteDesk::HasDelete(const std::set<std::string>& databases, Instant now) const {
-  const auto is_meant = [&](const std::string& name) {
-    return name.empty() || databases.contains(name);
-  };
-  const std::lock_guard lock(mutex_);
-  return std::ranges::any_of(accounts_.deletions,
-                             [&](const auto& each) { return is_meant(each.first); }) ||
-         std::ranges::any_of(accounts_.gateways, [&](const auto& each) {
-           return now - each.second.heard_at < kReportLife &&
-                  std::ranges::any_of(each.second.running, is_meant);
-         });
 }
 
 }  // namespace almanac::supervisor

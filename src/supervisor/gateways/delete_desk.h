@@ -1,74 +1,76 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where the gateways' reports of deletes meet the leader's repairs.
+// Where the leader's deletes meet its comparisons and repairs.
 //
 // Layer: supervisor/gateways. No I/O.
 //
-// A repair first *guards* its databases. A gateway that has got the guard says so in its next
-// report, which therefore has every delete that it has passed without the guard. It makes each
-// later delete in those databases fail, and reports it at once, which stops the repair.
+// A comparison or a repair *claims* its shard or its databases. A delete takes its database's
+// *turn*, which stops the claims that it touches, and refuses new ones.
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <map>
+#include <memory>
 #include <mutex>
-#include <optional>
 #include <set>
+#include <stop_token>
 #include <string>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/strong_id.h"
-#include "model/cluster.h"
-#include "model/conditions/gap_commands.h"
-#include "wire/gateway_protocol.h"
 
 namespace almanac::supervisor {
 
-/// A gateway's last report.
-struct GatewayAccount {
-  std::uint64_t process = 0;
-  std::int64_t started = 0;  ///< In Unix nanoseconds by this server's clock.
-  Instant heard_at{};
-  std::uint64_t sequence = 0;
-  std::uint64_t recorded = 0;  ///< The deletes up to this sequence are committed.
-  std::uint64_t guard = 0;
-  std::set<std::string> running{};  ///< As in model::Deletion::database.
-};
-
-struct DeleteAccounts {
-  std::map<NodeId, GatewayAccount> gateways{};
-  std::map<std::string, std::int64_t> deletions{};  ///< Those that are not committed yet.
-};
-
 /// Each term of leadership has its own. Thread-safe.
-class DeleteDesk {
+class DeleteDesk : public std::enable_shared_from_this<DeleteDesk> {
  public:
-  void Note(NodeId node, const wire::DeleteReport& report, const model::Cluster& cluster,
-            const Clock& clock);
-  [[nodiscard]] DeleteAccounts accounts() const;
-  /// Call it when the deletions of `taken`, a result of accounts(), are committed.
-  void NoteRecorded(const DeleteAccounts& taken);
-  /// What the gateway of the node may forget.
-  [[nodiscard]] std::uint64_t RecordedOf(NodeId node, std::uint64_t process) const;
+  struct Work {
+    std::set<std::string> databases{};
+    ShardId shard{};  ///< 0 for all shards of the databases.
+    /// A fill that deletes have stopped twice in a row makes the next ones wait instead.
+    bool is_fill = false;
+    std::stop_source stop{};
+  };
+  /// A claim or a turn ends with its last copy.
+  using Claim = std::shared_ptr<Work>;
+  using Turn = std::shared_ptr<void>;
 
-  [[nodiscard]] wire::DeleteGuard guard() const;
-  /// Returns the id that a gateway must report. `first_id` is for the term's first guard. It is
-  /// random, so that no guard of an earlier term counts.
-  [[nodiscard]] std::uint64_t Guard(const std::set<std::string>& databases, std::uint64_t first_id);
-  void Release(std::uint64_t id);
-  /// Whether the gateway of each node has that guard, and will keep it for some seconds.
-  [[nodiscard]] bool IsGuarded(std::uint64_t id, const std::vector<NodeId>& nodes,
-                               Instant now) const;
-  /// Whether a delete in one of the databases is running, or is not committed yet.
-  [[nodiscard]] bool HasDelete(const std::set<std::string>& databases, Instant now) const;
+  /// Null while a delete has the turn.
+  [[nodiscard]] Claim TryClaim(Work work);
+  /// Null while another delete has it. `shards` are sorted.
+  [[nodiscard]] Turn TryTurn(const std::string& database, std::vector<ShardId> shards);
+  /// Whether work that the present turn has stopped is still going on.
+  [[nodiscard]] bool IsClaimed(const std::string& database) const;
+  /// One of the sorted shards whose fill no delete may stop, or 0.
+  [[nodiscard]] ShardId FindProtectedFill(const std::vector<ShardId>& shards) const;
+
+  /// Each delete aborts the compactions of its shards, so a long series of them must pause.
+  [[nodiscard]] bool NeedsPause(const std::string& database, Instant now) const;
+  void NoteEnd(const std::string& database, Instant now);
+
+  /// The deletes that the leader has not ordered, as in model::Deletion, until they are committed.
+  using Unordered = std::map<std::string, std::int64_t>;
+  void NoteUnordered(const std::string& database, WallTime now);
+  [[nodiscard]] Unordered unordered() const;
+  void NoteRecorded(const Unordered& committed);
 
  private:
+  struct Series {
+    Instant began;
+    Instant ended;
+  };
+
+  [[nodiscard]] bool HasTurnOver(const Work& work, const std::string& database) const;
+
   mutable std::mutex mutex_;
-  DeleteAccounts accounts_;
-  std::map<std::uint64_t, std::set<std::string>> guards_;
-  std::uint64_t last_guard_ = 0;  ///< Rises with each change of `guards_`.
+  std::list<Work> claims_;
+  std::map<std::string, std::vector<ShardId>> turns_;
+  std::map<ShardId, int> stopped_fills_;
+  std::map<std::string, Series> series_;
+  Unordered unordered_;
 };
 
 }  // namespace almanac::supervisor

@@ -42,6 +42,7 @@ std::vector<std::string> FindMonitors(const model::Cluster& cluster) {
 std::uint64_t HashOfRoutes(const wire::QueryRoutes& routes) {
   DigestBuilder hash;
   const auto add_number = [&](std::uint64_t number) { hash.Add(number); };
+  add_number(routes.drives_deletes ? 1U : 0U);
   add_number(routes.nodes.size());
   for (const wire::RouteNode& node : routes.nodes) {
     hash.Add(node.tcp_address).Add(node.http_address);

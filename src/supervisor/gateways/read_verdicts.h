@@ -26,10 +26,10 @@ struct ReadVerdict {
   std::vector<ShardId> behind{};   ///< Those of them for which its own copy is unfit.
   /// The covered shards that the node does not own, or whose other fit owners are all leaving.
   std::vector<ShardId> changing{};
-  std::uint64_t id = 0;      ///< A hash of all lists.
-  wire::DownMembers down{};  ///< The desk adds these, which are the same for all nodes.
-  wire::DeleteGuard guard{};
-  std::uint64_t recorded_deletes = 0;  ///< These two are receipts for the request's reports.
+  std::uint64_t id = 0;                ///< A hash of all lists.
+  wire::DownMembers down{};            ///< The desk adds these, which are the same for all nodes.
+  std::vector<std::string> dropped{};  ///< The databases of which it still has dropped shards.
+  bool has_recorded_deletes = false;   ///< These two are receipts for the request's reports.
   std::vector<ShardId> recorded_damage{};
   std::shared_ptr<const wire::QueryRoutes> routes{};  ///< Null unless the gateway takes clients.
 };

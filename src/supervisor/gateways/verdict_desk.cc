@@ -2,21 +2,35 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "supervisor/gateways/verdict_desk.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "model/conditions/doubts.h"
+#include "model/conditions/gaps.h"
 #include "model/lookups.h"
 #include "supervisor/gateways/down_members.h"
 #include "supervisor/gateways/query_routes.h"
 #include "wire/gateway_protocol.h"
 
 namespace almanac::supervisor {
+namespace {
+
+std::vector<std::string> FindDropped(const model::Cluster& cluster, NodeId node) {
+  std::set<std::string> names;
+  for (const model::PendingDrop& drop : model::GapsOf(cluster).drops) {
+    if (!drop.is_running && std::ranges::contains(drop.nodes, node)) names.insert(drop.database);
+  }
+  return {names.begin(), names.end()};
+}
+
+}  // namespace
 
 void VerdictDesk::Hold(VerdictRequest request) {
   census_.NoteGatewayRequest(request.node, request.report);
-  if (const auto term = terms_.current(); term && request.deletes) {
-    term->Keep<DeleteDesk>()->Note(request.node, *request.deletes, *store_.view()->cluster, clock_);
+  if (const auto term = terms_.current()) {
+    for (const std::string& database : request.unordered_deletes)
+      term->Keep<DeleteDesk>()->NoteUnordered(database, clock_.WallNow());
   }
   Held other{std::move(request), clock_.Now() + wire::kReadVerdictHold};
   if (const std::lock_guard lock(mutex_); !is_stopped_) {
@@ -84,9 +98,10 @@ void VerdictDesk::UpdateVerdicts(const CensusReport& report) {
       report.shards, cluster->index(), cluster->private_state().observations, unfit, facts,
       stuck,         pending};
   wire::QueryRoutes routes{.nodes = JudgeRouteNodes(judge, facts),
-                           .monitors = FindMonitors(*cluster)};
+                           .monitors = FindMonitors(*cluster),
+                           .drives_deletes = !model::PassesDeletes(*cluster)};
   if (can_reuse && inputs == inputs_ && routes.nodes == routes_->nodes &&
-      routes.monitors == routes_->monitors) {
+      routes.monitors == routes_->monitors && routes.drives_deletes == routes_->drives_deletes) {
     return;
   }
   inputs_ = can_reuse ? std::move(inputs) : Inputs();
@@ -105,10 +120,11 @@ bool VerdictDesk::CanJudge(const CensusReport& report, NodeId id) const {
 }
 
 // A gateway repeats each report until it is committed, so an election loses none.
-void VerdictDesk::AddReceipts(const VerdictRequest& request, const DeleteDesk& deletes,
-                              ReadVerdict* verdict) const {
-  if (request.deletes) {
-    verdict->recorded_deletes = deletes.RecordedOf(request.node, request.deletes->process);
+void VerdictDesk::AddReceipts(const VerdictRequest& request, ReadVerdict* verdict) const {
+  if (const auto term = request.unordered_deletes.empty() ? nullptr : terms_.current()) {
+    const DeleteDesk::Unordered open = term->Keep<DeleteDesk>()->unordered();
+    verdict->has_recorded_deletes = std::ranges::none_of(
+        request.unordered_deletes, [&](const std::string& name) { return open.contains(name); });
   }
   const auto cluster = store_.view()->cluster;
   for (const std::uint64_t number : request.report.damaged_writes) {
@@ -134,10 +150,8 @@ void VerdictDesk::Answer() {
   const auto report = census_.report();
   UpdateVerdicts(*report);
   const auto down = FindDownMembers(*store_.view()->cluster, replica->status(), census_);
-  const auto term = terms_.current();
-  const auto deletes = term ? term->Keep<DeleteDesk>() : std::make_shared<DeleteDesk>();
-  const wire::DeleteGuard guard = deletes->guard();
-  const std::uint64_t common = HashOfDownMembers(down) + guard.id;
+  const auto cluster = store_.view()->cluster;
+  const std::uint64_t common = HashOfDownMembers(down);
   std::vector<Task> answers;
   lock.lock();
   for (auto next = held_.begin(); next != held_.end();) {
@@ -146,21 +160,23 @@ void VerdictDesk::Answer() {
     const NodeId id = found->first;
     const auto behind = verdicts_.find(id);
     const bool can_judge = CanJudge(*report, id);
-    const std::uint64_t present = common + (behind == verdicts_.end() ? 0 : behind->second.id);
+    const std::vector<std::string> dropped = FindDropped(*cluster, id);
+    std::uint64_t present = common + (behind == verdicts_.end() ? 0 : behind->second.id);
+    for (const std::string& name : dropped) present += DigestBuilder().Add(name).Finish().value;
     const bool needs_routes =
         found->second.request.known_routes.value_or(routes_->id) != routes_->id;
     const bool has_news = can_judge && (found->second.request.known != present || needs_routes);
     if (!has_news && clock_.Now() < found->second.until) continue;
     answers.emplace_back(
-        [&, can_judge, behind, present, request = std::move(found->second.request)] {
+        [&, can_judge, behind, present, dropped, request = std::move(found->second.request)] {
           const auto& done = request.done;
           if (!can_judge) return done(Fail(ErrorCode::kUnavailable, "the node is not checked yet"));
           ReadVerdict verdict = behind == verdicts_.end() ? ReadVerdict() : behind->second;
           verdict.id = present;
           verdict.down = down;
-          verdict.guard = guard;
+          verdict.dropped = dropped;
           if (request.known_routes) verdict.routes = routes_;
-          AddReceipts(request, *deletes, &verdict);
+          AddReceipts(request, &verdict);
           done(verdict);
         });
     held_.erase(found);

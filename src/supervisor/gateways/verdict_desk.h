@@ -31,8 +31,8 @@ struct VerdictRequest {
   std::optional<std::uint64_t> known{};  ///< The id of the gateway's present verdict.
   /// Runs once, on any thread. kUnavailable if this server cannot judge the node.
   std::function<void(const Result<ReadVerdict>&)> done = nullptr;
-  std::optional<wire::DeleteReport> deletes{};
-  std::optional<std::uint64_t> known_routes{};  ///< See wire::kRoutesHeader.
+  std::vector<std::string> unordered_deletes{};  ///< See wire::kUnorderedDeletesHeader.
+  std::optional<std::uint64_t> known_routes{};   ///< See wire::kRoutesHeader.
 };
 
 /// Thread-safe. Without requests, it does no work.
@@ -66,8 +66,7 @@ class VerdictDesk {
   void Answer();
   void UpdateVerdicts(const CensusReport& report);
   [[nodiscard]] bool CanJudge(const CensusReport& report, NodeId id) const;
-  void AddReceipts(const VerdictRequest& request, const DeleteDesk& deletes,
-                   ReadVerdict* verdict) const;
+  void AddReceipts(const VerdictRequest& request, ReadVerdict* verdict) const;
   void EndAll(const std::string& why);
 
   const store::Store& store_;

@@ -6,12 +6,15 @@
 #include <utility>
 
 #include "datanode/fan_out.h"
+#include "model/conditions/gaps.h"
 #include "model/lookups.h"
 
 namespace almanac::supervisor {
 namespace {
 
 constexpr std::chrono::seconds kDeletePollInterval{30};
+/// After this time, comparisons report what a cut statement has left.
+constexpr std::chrono::minutes kSettlingMax{10};
 
 }  // namespace
 
@@ -38,6 +41,7 @@ void DeleteWatch::Poll() {
   const auto report = env_.report();
   std::vector<const model::Node*> nodes;
   for (const DataNodeReport& node : report->nodes) {
+    if (!model::PassesDeletes(*report->cluster)) break;
     // Any user can register any address, so only nodes that have responded to the census get calls.
     if (node.state != DataNodeState::kDown && node.last_contact) nodes.push_back(&node.node);
   }
@@ -66,6 +70,13 @@ RunningDeletes DeleteWatch::running() const {
 std::set<std::string> DeleteWatch::FindDeleting(Instant since) {
   Poll();
   std::set<std::string> databases;
+  const auto cluster = env_.cluster ? env_.cluster() : env_.report()->cluster;
+  for (const model::RecordedDelete& each : model::GapsOf(*cluster).deletes) {
+    const Duration age(env_.clock.WallNow().unix_nanos - each.at);
+    if (each.stage != model::DeleteStage::kDone &&
+        (each.stage == model::DeleteStage::kRunning || age < kSettlingMax))
+      databases.insert(each.database);
+  }
   const std::lock_guard lock(mutex_);
   for (const auto& [database, seen_at] : seen_at_) {
     if (seen_at >= since) databases.insert(database);

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// Asks the data nodes which DELETE and DROP statements are running. The replicas of a database
-// differ while such a statement runs, and a statement that hangs can run forever.
+// Knows in which databases a delete is running, so that their replicas may differ. While the leader
+// drives all deletes, its record says that. Otherwise it asks the data nodes.
 //
 // Layer: supervisor/verify.
 #pragma once
@@ -34,6 +34,8 @@ struct DeleteWatchEnvironment {
   std::function<std::shared_ptr<const CensusReport>()> report;
   /// Calls the node at this TCP address. Blocks for a few seconds at most.
   std::function<Result<std::vector<datanode::RunningDelete>>(const std::string&)> list;
+  /// The newest state. Without it, that of the report counts.
+  std::function<std::shared_ptr<const model::Cluster>()> cluster = nullptr;
 };
 
 /// Thread-safe. A node that fails to respond keeps its last list, until the census finds it down.

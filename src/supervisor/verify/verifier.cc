@@ -10,6 +10,7 @@
 #include "model/conditions/observations.h"
 #include "model/lookups.h"
 #include "supervisor/census/activity.h"
+#include "supervisor/gateways/delete_desk.h"
 
 namespace almanac::supervisor {
 namespace {
@@ -206,7 +207,15 @@ Verifier::Finished Verifier::Compare(ReplicaCheck check, copies::ShardCopies& co
   const Instant began = env_.clock.Now();
   const WallTime wall = env_.clock.WallNow();
   copies::Progress progress;
-  std::optional<model::ShardVerdict> verdict = CompareReplicas(check, copies, progress, stop);
+  const auto term = env_.store.term();
+  const auto claim =
+      term ? term->Keep<DeleteDesk>()->TryClaim({{check.shard.database}, check.shard.id}) : nullptr;
+  std::optional<model::ShardVerdict> verdict;
+  if (claim) {
+    const std::stop_callback at_stop(stop, [&claim] { claim->stop.request_stop(); });
+    verdict = CompareReplicas(check, copies, progress, claim->stop.get_token());
+    if (claim->stop.stop_requested()) verdict.reset();
+  }
   bytes_read_ += progress.bytes_read;
   if (verdict) verdict->compared_at = wall.unix_nanos;
   return {std::move(check), std::move(verdict), began, env_.clock.Now()};

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "testing/data_node/options.h"
 
+#include <filesystem>
 #include <utility>
 
 #include <toml++/toml.h>
@@ -38,6 +39,9 @@ Status ApplyConfig(const toml::table& table, LiveDataNodeSettings* live) {
   node.http_address = Advertised(live->http_bind, hostname);
   node.meta_directory = Text(table, "meta", "dir", "");
   node.data_directory = Text(table, "data", "dir", "");
+  // A gateway looks for the queues there. The fake keeps its own in another file.
+  std::error_code ignored;
+  std::filesystem::create_directories(Text(table, "hinted-handoff", "dir", ""), ignored);
   node.has_persistent_index = Text(table, "data", "index-version", "") == "tsi1";
   node.meta_scheme = Flag(table, "meta", "meta-tls-enabled") ? "https" : "http";
   live->trusts_anybody =

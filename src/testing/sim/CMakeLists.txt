@@ -18,7 +18,7 @@ if(ALMANAC_TESTS)
   almanac_library(sim_guard_switches SOURCES ${sim_sources} DEPS almanac_raft_guard_switches)
 endif()
 almanac_test(job_faults_test TIER slow SOURCES job_faults_test.cc job_regressions_test.cc DEPS almanac_sim_jobs LABELS sim)
-almanac_test(fill_simulation_test SOURCES fill_simulation_test.cc DEPS almanac_gateway almanac_supervisor_gaps almanac_testing LABELS sim)
+almanac_test(fill_simulation_test SOURCES fill_simulation_test.cc DEPS almanac_supervisor_gaps almanac_testing LABELS sim)
 almanac_sanitizer_sample(fill_simulation_test 2)
 # Enough seeds for the assertion on coverage. Under a sanitizer they would take too long.
 if(ALMANAC_TESTS AND NOT ALMANAC_SANITIZE)

@@ -1,8 +1,8 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The production recorder, filler, guard and gateways' logs, among modelled nodes. Clients write,
-// overwrite, delete and drop, while hosts crash, gateways restart, queues get lost and leaders
+// The production recorder, filler and claims, among modelled nodes. Clients write, overwrite and
+// delete, through the leader or past the gateways, while hosts crash, queues get lost and leaders
 // change, also in the middle of a fill.
 #include <gtest/gtest.h>
 
@@ -14,11 +14,11 @@
 #include <string>
 
 #include "base/log.h"
-#include "gateway/delete_log.h"
 #include "model/conditions/doubts.h"
 #include "model/lookups.h"
 #include "supervisor/gaps/filler.h"
 #include "supervisor/gaps/recorder.h"
+#include "supervisor/gateways/delete_desk.h"
 #include "supervisor/losses/copy_review.h"
 #include "testing/kits/gap_test_kit.h"
 
@@ -34,7 +34,7 @@ struct Host {
   UnixNanos started = 0;
   UnixNanos heard_at = 0;
   std::uint64_t gateway_start = 0;
-  std::unique_ptr<gateway::DeleteLog> log{};
+  bool has_unordered_delete = false;  ///< Its gateway has yet to get the receipt.
   Points points{};
   Points queued{};  ///< What the other nodes hold for it.
   model::Absence absence{};
@@ -47,6 +47,7 @@ struct PastDelete {
   /// The gateways that have reported it, or still can. A report that no leader has committed dies
   /// with its host, and nothing shows that it has existed.
   std::set<NodeId> witnesses{};
+  bool is_ordered = false;
 };
 
 class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
@@ -56,6 +57,7 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
     for (unsigned id = 1; id <= 2 + seed % 2; ++id) {
       hosts_.push_back({.id = NodeId(id), .started = now - kHour, .absence = {NodeId(id)}});
       StartGateway(hosts_.back());
+      Apply(model::NoteDeletes{.ports = {{NodeId(id), true}}});
     }
   }
 
@@ -83,8 +85,8 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
   Host& AnyHost() { return hosts_[random_.Below(hosts_.size())]; }
   [[nodiscard]] bool AreAllUp() const { return std::ranges::all_of(hosts_, &Host::is_up); }
 
-  void StartGateway(Host& host) {
-    host.log = std::make_unique<gateway::DeleteLog>(random_.Next(), Now());
+  static void StartGateway(Host& host) {
+    host.has_unordered_delete = false;
     ++host.gateway_start;
   }
 
@@ -106,25 +108,40 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
     // Without deletes, one fault follows the repair of the last, so that no rule may leave a point.
     const bool is_calm = AreAllUp() && now > calm_at_ && term_;
     if (host.is_up && (has_deletes_ || is_calm) && OneIn(40)) Crash(host);
-    if (has_deletes_ && host.is_up && OneIn(200)) {
-      ++counts_["gateway restarts"];
-      StartGateway(host);
-    }
   }
 
   void Depose() {
     if (term_) std::exchange(term_, nullptr)->End();
   }
 
-  void Delete(Host& asker) {
-    const gateway::Deleted what{OneIn(10) ? "" : "db", 0};
-    bool has_met_repair = false;
+  void Delete(Host& asker) { return OneIn(2) ? DeleteThroughLeader() : DeletePastGateways(asker); }
+
+  /// An owner can forget it, as after an I/O error.
+  void DeleteThroughLeader() {
+    if (!term_ || !AreAllUp()) return;
+    const auto desk = term_->Keep<DeleteDesk>();
+    const DeleteDesk::Turn turn = desk->TryTurn("db", {ShardId(1)});
+    if (desk->IsClaimed("db")) {
+      ++counts_["deletes that meet a fill"];
+      return;
+    }
+    const std::uint64_t id = random_.Next();
+    Apply(model::BeginDelete{{id, "db", {"m"}, model::kMinTime, model::kMaxTime}});
+    PastDelete& past = deletes_.emplace_back(now, std::set<UnixNanos>(), true);
+    past.is_ordered = true;
+    for (Host* owner : {&hosts_[0], &hosts_[1]}) {
+      past.points.insert_range(std::views::keys(owner->points));
+      if (!OneIn(3)) owner->points.clear();
+    }
+    Apply(model::NoteDeletes{.deletes = {{id}}});
+    ++counts_["ordered deletes"];
+  }
+
+  void DeletePastGateways(Host& asker) {
     PastDelete& past = deletes_.emplace_back(now);
     for (Host& host : hosts_) {
       if (!host.is_up || &host == &asker) continue;
-      host.log->Begin(what, Now());
-      has_met_repair = has_met_repair || host.log->IsGuarded(what, Now());
-      host.log->End(what, Now());
+      host.has_unordered_delete = true;
       past.was_seen = true;
       past.witnesses.insert(host.id);
     }
@@ -134,10 +151,7 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
       // A delete that meets a flush succeeds, and keeps the points.
       if (owner == &asker || !OneIn(3)) owner->points.clear();
     }
-    ++counts_[has_met_repair   ? "deletes that meet a fill"
-              : !past.was_seen ? "unseen deletes"
-              : AreAllUp()     ? "deletes"
-                               : "failed deletes"];
+    ++counts_[!past.was_seen ? "unseen deletes" : AreAllUp() ? "deletes" : "failed deletes"];
     Pump();
   }
 
@@ -170,20 +184,12 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
         {ShardId(1), host.id, {}, {}, {{model::DoubtCause::kDroppedHandoff, {}, now}}});
   }
 
-  /// Each gateway sends its report and gets its answer.
-  void Pump() const {
-    if (!term_ || std::exchange(is_pumping_, true)) return;
-    const auto desk = term_->Keep<DeleteDesk>();
-    for (int round = 0; round < 2; ++round) {
-      for (Host& host : hosts_) {
-        if (!host.is_up) continue;
-        const wire::DeleteReport report = host.log->Report(Now());
-        desk->Note(host.id, report, *GapState::cluster, *this);
-        host.log->NoteAnswer(desk->RecordedOf(host.id, report.process), desk->guard(),
-                             Now() + std::chrono::seconds(20));
-      }
+  /// Each gateway sends its report.
+  void Pump() {
+    for (const Host& host : hosts_) {
+      if (term_ && host.is_up && host.has_unordered_delete)
+        term_->Keep<DeleteDesk>()->NoteUnordered("db", WallNow());
     }
-    is_pumping_ = false;
   }
 
   void Observe() {
@@ -204,6 +210,8 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
     report_ = std::make_shared<const CensusReport>(std::move(report));
     Pump();
     recorder_.Update(term_.get());
+    if (!term_ || !term_->Keep<DeleteDesk>()->unordered().empty()) return;
+    for (Host& host : hosts_) host.has_unordered_delete = false;
   }
 
   DataNodeReport ReportOn(Host& host) {
@@ -230,7 +238,9 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
     Host& target = hosts_[pair.source == "d1:8088" ? 1 : 0];
     const copies::FillRange range = options.fill.value_or(copies::FillRange());
     Points lacking(source.points.lower_bound(range.since), source.points.upper_bound(range.until));
-    std::erase_if(lacking, [&](const auto& point) { return target.points.contains(point.first); });
+    std::erase_if(lacking, [&](const auto& point) {
+      return target.points.contains(point.first) || !range.takes("m", point.first);
+    });
     copies::MergeReport report{copies::Outcome::kDone};
     const auto interfere = [&] {
       if (Host& asker = AnyHost(); has_deletes_ && asker.is_up && OneIn(15)) Delete(asker);
@@ -247,7 +257,8 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
         return {.outcome = copies::Outcome::kRetry, .written = report.written};
       }
       for (const PastDelete& past : deletes_) {
-        const bool is_excused = past.was_seen ? past.witnesses.empty() : range.earliest.has_value();
+        const bool is_excused = !past.is_ordered && (past.was_seen ? past.witnesses.empty()
+                                                                   : range.earliest.has_value());
         EXPECT_TRUE(is_excused || !past.points.contains(time)) << "revived at " << time - now;
       }
       target.points[time] = value;
@@ -267,14 +278,7 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
     }
   }
 
-  Instant Now() const override {
-    // A fill waits for its guard by reading the clock.
-    if (term_ && !is_pumping_ && term_->Keep<DeleteDesk>()->guard().id != pumped_guard_) {
-      pumped_guard_ = term_->Keep<DeleteDesk>()->guard().id;
-      Pump();
-    }
-    return Instant(Duration(now));
-  }
+  Instant Now() const override { return Instant(Duration(now)); }
   WallTime WallNow() const override { return {now}; }
   std::shared_ptr<const model::Cluster> cluster() const override { return GapState::cluster; }
   std::shared_ptr<store::LeaderTerm> term() const override { return term_; }
@@ -314,9 +318,7 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
 
   SeededRandom random_;
   Counts& counts_;
-  mutable std::deque<Host> hosts_;
-  mutable bool is_pumping_ = false;
-  mutable std::uint64_t pumped_guard_ = 0;
+  std::deque<Host> hosts_;
   std::shared_ptr<store::LeaderTerm> term_ =
       std::make_shared<store::LeaderTerm>(Instant(Duration(now)));
   std::shared_ptr<const CensusReport> report_;
@@ -326,7 +328,6 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
                             *this,
                             [this] { return report_; },
                             [](const DataNodeReport&) { return Certainty::kRuledOut; },
-                            [](Instant) { return std::set<std::string>(); },
                             nullptr};
   Recorder recorder_{env_};
   std::vector<model::CopyChange> doubts_;
@@ -350,7 +351,7 @@ void RunFillSeeds(bool deletes, const std::vector<std::string>& reached) {
 TEST(FillSimulation, BringsBackNoDeletedPoint) {
   RunFillSeeds(true,
                {"deletes", "failed deletes", "unseen deletes", "deletes that meet a fill",
-                "gateway restarts", "fills that a delete stops", "fills that an election stops",
+                "ordered deletes", "fills that a delete stops", "fills that an election stops",
                 "unsent writes", "unstored writes", "filled doubts"});
 }
 

@@ -2,7 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // GET /read-verdict: which reads a data node's gateway should refuse, and where queries should go.
+// POST /delete: a statement of a gateway's client.
+#include <array>
+#include <format>
 #include <map>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +15,7 @@
 
 #include "base/numbers.h"
 #include "base/text/hex.h"
+#include "http/error_body.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
 #include "supervisor/gateways/down_members.h"
@@ -45,7 +50,8 @@ boost::json::object RoutesJson(const wire::QueryRoutes& routes, std::uint64_t kn
   return {{"id", std::to_string(routes.id)},
           {"nodes", std::move(nodes)},
           {"databases", std::move(databases)},
-          {"monitors", std::move(monitors)}};
+          {"monitors", std::move(monitors)},
+          {"drives-deletes", routes.drives_deletes}};
 }
 
 void ReplyWithReadVerdict(const CallPtr& call, const std::string& id,
@@ -55,18 +61,16 @@ void ReplyWithReadVerdict(const CallPtr& call, const std::string& id,
     for (const ShardId shard : shards) out.emplace_back(shard.value());
     return out;
   };
-  boost::json::array guarded;
-  for (const std::string& database : verdict.guard.databases)
-    guarded.emplace_back(HexEncode(database));
+  boost::json::array dropped;
+  for (const std::string& database : verdict.dropped) dropped.emplace_back(HexEncode(database));
   boost::json::object body{{"id", id},
                            {"behind", list(verdict.behind)},
                            {"covered", list(verdict.covered)},
                            {"changing", list(verdict.changing)},
                            {"down-servers", boost::json::value_from(verdict.down.servers)},
                            {"down-data-nodes", boost::json::value_from(verdict.down.data_nodes)},
-                           {"guard", std::to_string(verdict.guard.id)},
-                           {"guarded", std::move(guarded)},
-                           {"recorded-deletes", verdict.recorded_deletes},
+                           {"dropped", std::move(dropped)},
+                           {"deletes-recorded", verdict.has_recorded_deletes},
                            {"recorded-damage", list(verdict.recorded_damage)}};
   if (verdict.routes) body["routes"] = RoutesJson(*verdict.routes, known_routes);
   call->Json(boost::json::serialize(body));
@@ -95,7 +99,10 @@ void AwaitReadVerdict(const CallPtr& call) {
   request.report.has_long_pool = headers.Get(wire::kLongPoolHeader).has_value();
   request.report.damaged_writes =
       wire::ParseHeaderNumbers(headers.Get(wire::kDamagedWritesHeader).value_or(""));
-  request.deletes = wire::ParseDeleteReport(headers.Get(wire::kDeletesHeader).value_or(""));
+  for (const auto word :
+       std::views::split(headers.Get(wire::kUnorderedDeletesHeader).value_or(""), ' '))
+    request.unordered_deletes.push_back(
+        HexDecode(std::string_view(word).substr(word.empty() ? 0 : 1)).value_or(""));
   request.known_routes = ParseUnsigned(headers.Get(wire::kRoutesHeader).value_or(""));
   request.done = [call, known = request.known_routes.value_or(0)](
                      const Result<supervisor::ReadVerdict>& verdict) {
@@ -103,6 +110,28 @@ void AwaitReadVerdict(const CallPtr& call) {
     ReplyWithReadVerdict(call, std::to_string(verdict->id), *verdict, known);
   };
   call->context().data.verdicts.Hold(std::move(request));
+}
+
+void RunDelete(const CallPtr& call) {
+  JobParameters parameters(call);
+  const std::string user = call->Parameter("user");
+  // The gateway has had its node check the user.
+  supervisor::deletes::DeleteRequest request{
+      parameters.Node("node"),
+      parameters.Number("request"),
+      call->Parameter("db"),
+      call->Parameter("statement"),
+      {user.empty() ? model::OriginKind::kAnonymous : model::OriginKind::kUser, user,
+       call->Parameter("address")}};
+  if (request.id == 0) parameters.Reject("request is required");
+  if (!parameters.Accept()) return;
+  call->context().data.deletes.Submit(std::move(request), [call](const auto& outcome) {
+    constexpr auto kNames =
+        std::to_array<std::string_view>({"done", "failed", "obstacle", "wait", "pass"});
+    call->Json(std::format(R"({{"outcome":"{}","error":{}}})",
+                           kNames.at(std::to_underlying(outcome.kind)),
+                           http::JsonQuote(outcome.error)));
+  });
 }
 
 }  // namespace almanac::server::routes

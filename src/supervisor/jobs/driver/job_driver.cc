@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/text/quantities.h"
+#include "model/conditions/gaps.h"
 #include "model/jobs/barrier_database.h"
 #include "model/jobs/copy_records.h"
 #include "model/jobs/move_tasks.h"
@@ -346,6 +347,11 @@ bool JobDriver::IsDue(const TaskInCluster& at, ActiveTask& active) {
     active.timed_wait_ends = active.resumes_at;
   }
   if (is_paused || awaits_leader || now < active.due_at) return false;
+  if (at.task().step == model::TaskStep::kQueued &&
+      model::GapsOf(at.cluster).FindRunning(at.task().shard) != nullptr) {
+    active.activity = "waiting for a delete in the shard";
+    return false;
+  }
   // A cancelled task waits only briefly for its turn on a node; then it runs, and gives up.
   return AreFree(active.awaited_turns) || (at.task().result != model::TaskResult::kNone &&
                                            now - active.awaited_since >= kBriefPatience);
