@@ -818,15 +818,45 @@ paths:
                     description: The shards of `covered` that the node does not own, or whose other fit owners are all leaving. Ask again before you refuse one.
                   down-servers: {type: array, items: {type: string}, description: The HTTP addresses of the servers that are down.}
                   down-data-nodes: {type: array, items: {type: string}, description: The TCP addresses of the data nodes that are down.}
-                  guard: {type: string, description: 'The id of `guarded`, which the gateway names in its next request.'}
-                  guarded: {type: array, items: {type: string}, description: 'The databases in which a DELETE must fail, in hexadecimal.'}
-                  recorded-deletes: {type: integer, description: The last sequence of the header `Almanac-Deletes` that is committed.}
+                  dropped: {type: array, items: {type: string}, description: 'The databases of which the node still has dropped shards, in hexadecimal.'}
+                  deletes-recorded: {type: boolean, description: The deletes of the header `Almanac-Unordered-Deletes` are committed.}
                   recorded-damage: {type: array, items: {type: integer}, description: The shards of the header `Almanac-Damaged-Writes` that are committed.}
                   routes:
                     type: object
                     description: >-
                       Only for a request with the header `Almanac-Routes`. It has only its `id` if that is the header's value. Otherwise it
-                      also lists the `nodes`, the `databases` with their owners and homes, and the `monitors`, who hold that permission.
+                      also lists the `nodes`, the `databases` with their owners and homes, the `monitors`, who hold that permission,
+                      and whether the leader `drives-deletes`.
+                additionalProperties: false
+        "307": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/Error"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /delete:
+    post:
+      operationId: runDelete
+      summary: "Between a gateway and the leader: runs a client's DELETE or DROP, if that gateway confirms the request."
+      x-right: internal
+      parameters:
+        - {name: node, in: query, required: true, description: The TCP address or id of the client's data node., schema: {type: string}, example: "4"}
+        - {name: request, in: query, required: true, description: The gateway's id of the request., schema: {type: integer, minimum: 1}, example: 1}
+        - {name: db, in: query, description: The request's database., schema: {type: string}}
+        - {name: statement, in: query, description: One statement without parameters., schema: {type: string}}
+        - {name: user, in: query, description: For the event., schema: {type: string}}
+        - {name: address, in: query, description: For the event., schema: {type: string}}
+      responses:
+        "200":
+          description: After `obstacle` and `wait`, nothing has happened. After `pass`, the gateway gives the statement to its node.
+          headers: *answered
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [outcome, error]
+                properties:
+                  outcome: {type: string, enum: [done, failed, obstacle, wait, pass]}
+                  error: {type: string}
                 additionalProperties: false
         "307": {$ref: "#/components/responses/ToLeader"}
         "400": {$ref: "#/components/responses/Error"}
@@ -1482,6 +1512,7 @@ paths:
                         bytes-free: {type: integer, description: "The node has this part of the free space on its disk, if that is known."}
                       additionalProperties: false
                   dry-run: {type: boolean, description: Of a POST.}
+                  plan: {$ref: "#/components/schemas/JobPlan", description: Of a dry run that raises a minimum. The job that would follow.}
                   stored: {type: boolean, description: "Of a POST. False if `if-new` prevented the change, or no minimum has changed."}
                 additionalProperties: false
     post:
@@ -1522,6 +1553,7 @@ paths:
                 replicas: {type: string, description: "A number from 1 to 16, or default."}
                 db: {type: string}
                 inherited: {type: boolean, description: All databases with an inherited exception.}
+                in-advance: {type: boolean, description: "For a restore: `db` need not exist yet. Needs feature level 14."}
                 dry-run: *dry-run
       responses:
         <<: *job-errors
@@ -2088,6 +2120,7 @@ components:
             type: object
             required: [id, tcpAddr, state, zone, shards, bytes, shards-after, bytes-after]
             properties:
+              bytes-free: {type: integer, description: "Of /min-replicas: the node's part of the free space on its disk now, if that is known."}
               id: {type: integer}
               tcpAddr: {type: string}
               state: {enum: [up, down, draining, full]}
@@ -2242,7 +2275,7 @@ components:
         conflicting-count: {type: integer, description: "The node's copies that are in a recorded conflict."}
         has-delivered: {type: boolean, description: "Of remove-data: no write that the node has queued would be lost."}
         keeps-files-because: {type: string}
-        warning: {type: string, description: For truncate-shards.}
+        warning: {type: string, description: For truncate-shards and remove-data.}
         groups: {type: integer, description: How many shard groups truncate-shards cuts.}
       additionalProperties: false
     ShardHealth:
