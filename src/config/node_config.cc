@@ -55,6 +55,10 @@ class NodeConfigReader {
     *out = text;
     return true;
   }
+  static bool Parse(const std::string& text, NodeSetting::Number* out) {
+    out->text = text;
+    return true;
+  }
   static bool Parse(const std::string& text, bool* out) {
     *out = ParseGoBool(text).value_or(false);
     return ParseGoBool(text).has_value();
@@ -128,6 +132,7 @@ Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
   reader.Read("data", "dir", &config.directories[0]);
   reader.Read("data", "wal-dir", &config.directories[1]);
   reader.Read("hinted-handoff", "dir", &config.directories[2]);
+  reader.Read("hinted-handoff", "enabled", &config.has_handoff);
   reader.Read("meta", "dir", &config.meta_dir);
   reader.Read("meta", "meta-tls-enabled", &config.meta_tls);
   reader.Read("meta", "meta-insecure-tls", &config.meta_insecure_tls);
@@ -138,6 +143,10 @@ Result<NodeConfig> ReadNodeConfig(std::string_view toml_text,
   reader.Read("coordinator", "https-certificate", &config.certificate);
   reader.Read("coordinator", "https-private-key", &config.private_key);
   reader.Read("coordinator", "pool-max-idle-time", &config.pool_idle_time);
+  NodeSetting::Number buckets;
+  reader.Read("coordinator", "max-select-buckets", &buckets);
+  config.limits_buckets = !buckets.text.starts_with('-') &&
+                          buckets.text.find_first_of("123456789") != std::string::npos;
   reader.Read("http", "enabled", &config.http_enabled);
   reader.Read("http", "bind-address", &config.http_bind_address);
   reader.Read("http", "https-enabled", &config.http_tls);

@@ -23,6 +23,7 @@ struct NodeConfig {
 
   /// Of the shards, the write-ahead logs and the handoff queues.
   std::array<std::string, 3> directories{};
+  bool has_handoff = true;
 
   std::string meta_dir{};
   bool meta_tls = false;
@@ -38,6 +39,8 @@ struct NodeConfig {
   tls::Policy tls_policy{};
 
   std::string pool_idle_time = "1m";
+  /// max-select-buckets is set. With it, a query without a lower time bound can return nothing.
+  bool limits_buckets = false;
 
   // Of the HTTP port.
   bool http_enabled = true;

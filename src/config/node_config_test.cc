@@ -44,6 +44,17 @@ TEST(NodeConfig, NamesEachSettingThatLeaksDespiteAuthentication) {
             1U);
 }
 
+TEST(NodeConfig, SeesALimitOfBucketsAboveZero) {
+  const std::string key = "[coordinator]\nmax-select-buckets = ";
+  EXPECT_FALSE(ReadNodeText("").value().limits_buckets);
+  for (const char* off : {"0", "+0", "-1"})
+    EXPECT_FALSE(ReadNodeText(key + off).value().limits_buckets);
+  EXPECT_TRUE(ReadNodeText(key + "1_000_000").value().limits_buckets);
+  const std::string variable = "INFLUXDB_COORDINATOR_MAX_SELECT_BUCKETS";
+  EXPECT_TRUE(ReadNodeText("", {{variable, "10"}}).value().limits_buckets);
+  EXPECT_FALSE(ReadNodeText(key + "10", {{variable, "0"}}).value().limits_buckets);
+}
+
 TEST(NodeConfig, StringsHaveTheNodesValue) {
   for (const auto& [text, value] : std::map<std::string, std::string>{
            {R"("a\t\"\\#\u0041\u00e9\u20ac\U0001F600")", "a\t\"\\#Aé€\U0001F600"},

@@ -85,7 +85,7 @@ class NodeTomlParser {
     const std::string_view word = TakeUntil(" \t\r\n#,]}");
     if (word == "true" || word == "false") return word == "true";
     if (word.find_first_of("+-0123456789") != 0) Reject("a value; put strings in quotes");
-    return {};
+    return NodeSetting::Number{std::string(word)};
   }
 
   NodeSetting::Value ReadList(int nesting) {

@@ -18,8 +18,12 @@
 namespace almanac::server {
 
 struct NodeSetting {
-  /// The first alternative stands for all types that no reader needs, such as numbers.
-  using Value = std::variant<std::monostate, bool, std::string, std::vector<std::string>>;
+  /// A number or a date, as it is written.
+  struct Number {
+    std::string text;
+  };
+  /// The first alternative stands for all types that no reader needs, such as tables.
+  using Value = std::variant<std::monostate, bool, std::string, std::vector<std::string>, Number>;
 
   std::string section{};  ///< Empty at the top level.
   std::string key{};
