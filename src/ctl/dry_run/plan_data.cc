@@ -173,6 +173,7 @@ PlanResult PlanRemoveData(Invocation& invocation, const CommandFlags& flags,
   } else {
     plan.would.push_back("leave the node's files in place: " + preview->keeps_files_because);
   }
+  if (!preview->warning.empty()) plan.would.push_back("warn that " + preview->warning);
   if (!preview->has_delivered && (flags.force || preview->refusal.empty())) {
     plan.loses.push_back("any writes that " + address + " has not delivered to other nodes yet");
   }

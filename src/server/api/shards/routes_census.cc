@@ -23,6 +23,7 @@
 #include "model/placement/placement.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
+#include "server/api/shards/minimum_warning.h"
 #include "server/api/shards/truncation.h"
 #include "server/api/shards/workload_json.h"
 #include "server/health/gather.h"
@@ -362,7 +363,12 @@ void DryRun(const CallPtr& call) {
                                                      : moves.PreviewEvacuation(from, force);
     if (!preview) return call->Fail(preview.error());
     const auto view = call->context().store.view();
-    call->Json(boost::json::serialize(PreviewJson(*preview, *view->cluster, shard)));
+    boost::json::object out = PreviewJson(*preview, *view->cluster, shard);
+    const std::size_t nodes = view->cluster->public_state().data_nodes->nodes.size();
+    if (command == "remove-data" && nodes > 0) {
+      out["warning"] = WarnOfMinimum(*view->cluster, nodes - 1);
+    }
+    call->Json(boost::json::serialize(out));
   });
 }
 

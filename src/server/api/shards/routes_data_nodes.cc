@@ -11,6 +11,7 @@
 #include "server/api/caught_up.h"
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
+#include "server/api/shards/minimum_warning.h"
 #include "server/api/shards/orphaned_shards.h"
 #include "server/maintenance/querier_wait.h"
 #include "supervisor/census/census.h"
@@ -146,6 +147,9 @@ void RemoveListed(const CallPtr& call, std::string address) {
     } else if (!loss.empty()) {
       call->SetHeader("Almanac-Notice", loss);
     }
+    const auto left = context.store.view()->cluster;
+    const std::string few = WarnOfMinimum(*left, left->public_state().data_nodes->nodes.size());
+    if (!few.empty()) removed->warning += (removed->warning.empty() ? "" : "; ") + few;
     ReplyCompleted(call, *removed);
   });
 }
