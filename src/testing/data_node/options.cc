@@ -39,6 +39,7 @@ Status ApplyConfig(const toml::table& table, LiveDataNodeSettings* live) {
   node.http_address = Advertised(live->http_bind, hostname);
   node.meta_directory = Text(table, "meta", "dir", "");
   node.data_directory = Text(table, "data", "dir", "");
+  node.wal_directory = Text(table, "data", "wal-dir", "");
   // A gateway looks for the queues there. The fake keeps its own in another file.
   std::error_code ignored;
   std::filesystem::create_directories(Text(table, "hinted-handoff", "dir", ""), ignored);

@@ -20,6 +20,8 @@ namespace almanac::testing {
 struct DataNodeSettings {
   std::string meta_directory;  ///< Of client.json.
   std::string data_directory;
+  /// If it is set, each shard has an empty directory there, which a gateway syncs for a delete.
+  std::string wal_directory;
   std::string tcp_address;  ///< As others reach it: host:port.
   std::string http_address;
   std::string version = "1.8.11-c1.2.0";

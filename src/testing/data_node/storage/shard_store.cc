@@ -57,6 +57,13 @@ bool ShardStore::IsDamaged(const ShardPlace& place) const {
 }
 
 void ShardStore::Load(const ShardPlace& place) {
+  if (const std::string& wal = settings_.wal_directory; !wal.empty()) {
+    const std::string database = JoinPath(wal, place.database);
+    for (const std::string& folder :
+         {wal, database, JoinPath(database, place.policy), JoinPath(wal, place.Path())}) {
+      if (!MakeWhereMissing(files_, folder)) break;
+    }
+  }
   shards_.try_emplace(place.id, place, settings_, files_, effects_.clock());
 }
 

@@ -228,6 +228,16 @@ Status StoredShard::Restore(std::string_view tar) {
   for (const auto& [name, bytes] : received) {
     if (Status stored = Put(name, bytes); !stored) return stored;
   }
+  // A gateway writes tombstones, and has them loaded by an empty upload.
+  for (const auto& [name, file] : flushed_) {
+    const tsm::FileName tombstone{name.generation, name.sequence, true};
+    const std::string bytes = ContentOf(files_, PathOf(tombstone));
+    const auto known = flushed_.find(tombstone);
+    if (bytes.size() == (known == flushed_.end() ? 0 : known->second.size)) continue;
+    deleted_at_ = clock_.Now();
+    const Status saved = SaveTime(tsm::FormatFileName(tombstone), clock_.WallNow().unix_nanos);
+    if (!saved) return saved;
+  }
   return index_.Add(values).and_then([&] { return index_.Save(); }).transform([&] {
     ReadDirectory();
     log_writes_ = 0;
