@@ -144,7 +144,7 @@ class DownMembers(Case):
         wait_named([follower.http], [node.tcp])
         self.assertEqual(cluster.leader().get_json("/read-verdict?down-only=true"), {
             "id": "", "behind": [], "covered": [], "changing": [], "down-servers": [follower.http],
-            "down-data-nodes": [node.tcp], "guard": "0", "guarded": [], "recorded-damage": [], "recorded-deletes": 0})
+            "down-data-nodes": [node.tcp], "dropped": [], "deletes-recorded": False, "recorded-damage": []})
 
 
 if __name__ == "__main__":

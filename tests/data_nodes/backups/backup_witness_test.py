@@ -87,7 +87,8 @@ class CutStreams(unittest.TestCase):
             (node,), (shard,) = cluster.data, cluster.shards("db")
             back_up(cluster)
             # A real node does not count a new tombstone in the size. The fake does, so it gets none.
-            node.query(f"DELETE FROM m3 WHERE time = {START}" if scenario.REAL else "DELETE FROM m9", "db")
+            statement = f"DELETE FROM m3 WHERE time = {START}" if scenario.REAL else "DELETE FROM m9"
+            node.bypassed().query(statement, "db")
             with disk_kit.one_free_descriptor(node):
                 # The delete starts a compaction on a real node, which can free further descriptors.
                 saved = back_up(cluster, status=None if scenario.REAL else WITH_DOUBTS)

@@ -61,7 +61,7 @@ class Events(EventsCase):
         self.assertEqual([event["action"] for event in history],
                          ["meta-node.add"] * 3 + ["user.create", "data-node.add", "database.create", "database.drop"])
         self.assertEqual([event["principal"] for event in history],
-                         ["token"] * 4 + ["user:ann"] + ["data-node:" + data.tcp] * 2)
+                         ["token"] * 4 + ["user:ann", "data-node:" + data.tcp, "user:ann"])
         self.assertEqual({event["address"] for event in history}, {pc.LOOPBACK})
         cluster.wait_equal()
         for node in cluster.nodes:
@@ -77,7 +77,7 @@ class Events(EventsCase):
         for node in cluster.nodes:
             self.assertEqual([event for event in events(cluster, node) if event["action"] != "leader.elect"], history)
             self.assertEqual(events(cluster, node, "-database", "db", "-since", "1h"), history[-2:])
-        self.assertRegex(cluster.must("events", "-database", "db"), r"database\.drop +db +db +data-node:" + data.tcp)
+        self.assertRegex(cluster.must("events", "-database", "db"), r"database\.drop +db +db +user:ann")
         self.assertEqual(events(cluster, follower, "-since", "2200-01-01T00:00:00Z"), [])
         self.assertEqual(events(cluster, follower, "-since", "7258118400000ms"), [])
         for node, before in zip(cluster.nodes, lines, strict=True):

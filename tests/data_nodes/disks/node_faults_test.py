@@ -50,7 +50,7 @@ class NodeFaults(unittest.TestCase):
     def test_an_upload_drops_tombstones_and_a_compaction_applies_them(self):
         node = self.begin()
         node.flush_shard(1)
-        node.query(f"DELETE FROM m WHERE time >= {START + 60}", "db")
+        node.bypassed().query(f"DELETE FROM m WHERE time >= {START + 60}", "db")
         tar = node.backup_shard(1)
         self.assertEqual([os.path.splitext(path)[1] for path in tsm_files.files_in(tar)], [".tombstone", ".tsm"])
         self.assertEqual(len(tsm_files.values_in(tsm_files.files_in(tar))), 60)
