@@ -12,10 +12,17 @@
 #include "base/numbers.h"
 #include "base/os/waiting.h"
 #include "base/text/ascii.h"
+#include "http/url.h"
 #include "s3/xml.h"
 
 namespace almanac::s3 {
 namespace {
+
+/// Returns a key or a prefix from the listing `page`. XML cannot carry most control characters, so
+/// listings ask for encoding-type=url. A server that ignores that omits the element EncodingType.
+std::string DecodeKey(const XmlElement& page, const std::string& text) {
+  return page.TextOf("EncodingType") == "url" ? http::Unescape(text).value_or(text) : text;
+}
 
 /// The timeout of an attempt is this time, plus the time to transfer its bytes at
 /// kBytesPerSecondMin.
@@ -191,7 +198,10 @@ Result<Client::Reply> Client::Send(const Call& call, const CallOptions& options)
 Result<Listing> Client::List(const std::string& prefix, const CallOptions& options) {
   Call call{.action = "list",
             .object = prefix,
-            .request = {.query = {{"delimiter", "/"}, {"list-type", "2"}, {"prefix", prefix}}},
+            .request = {.query = {{"delimiter", "/"},
+                                  {"encoding-type", "url"},
+                                  {"list-type", "2"},
+                                  {"prefix", prefix}}},
             .required_element = "ListBucketResult"};
   Listing listing;
   std::set<std::string> tokens{""};
@@ -200,7 +210,7 @@ Result<Listing> Client::List(const std::string& prefix, const CallOptions& optio
     if (!reply) return std::unexpected(reply.error());
     const XmlElement& xml = reply->xml;
     for (const XmlElement* entry : xml.All("Contents")) {
-      std::string key = entry->TextOf("Key");
+      std::string key = DecodeKey(xml, entry->TextOf("Key"));
       const std::optional<std::uint64_t> size = ParseUnsigned(entry->TextOf("Size"));
       const auto modified = ParseGoTime(entry->TextOf("LastModified")).value_or(std::nullopt);
       if (!size || !key.starts_with(prefix)) return Failure(call, "the listing is malformed");
@@ -209,7 +219,7 @@ Result<Listing> Client::List(const std::string& prefix, const CallOptions& optio
           {std::move(key), *size, modified.value_or(WallTime()), entry->TextOf("StorageClass")});
     }
     for (const XmlElement* entry : xml.All("CommonPrefixes")) {
-      std::string folder = entry->TextOf("Prefix");
+      std::string folder = DecodeKey(xml, entry->TextOf("Prefix"));
       if (folder.starts_with(prefix)) listing.folders.push_back(std::move(folder));
     }
     if (xml.TextOf("IsTruncated") != "true") return listing;
@@ -340,7 +350,7 @@ Status Client::AbortUpload(const Upload& upload, const CallOptions& options) {
 Result<std::vector<Upload>> Client::ListUploads(const std::string& prefix) {
   Call call{.action = "list the unfinished uploads in",
             .object = prefix,
-            .request = {.query = {{"prefix", prefix}, {"uploads", ""}}},
+            .request = {.query = {{"encoding-type", "url"}, {"prefix", prefix}, {"uploads", ""}}},
             .required_element = "ListMultipartUploadsResult"};
   std::vector<Upload> uploads;
   std::set<std::pair<std::string, std::string>> markers{{"", ""}};
@@ -349,7 +359,7 @@ Result<std::vector<Upload>> Client::ListUploads(const std::string& prefix) {
     if (!reply) return std::unexpected(reply.error());
     const XmlElement& xml = reply->xml;
     for (const XmlElement* entry : xml.All("Upload")) {
-      Upload upload{entry->TextOf("Key"), entry->TextOf("UploadId")};
+      Upload upload{DecodeKey(xml, entry->TextOf("Key")), entry->TextOf("UploadId")};
       // Without an id, the request that aborts the upload could delete the object.
       if (upload.key.starts_with(prefix) && !upload.id.empty())
         uploads.push_back(std::move(upload));
@@ -362,8 +372,8 @@ Result<std::vector<Upload>> Client::ListUploads(const std::string& prefix) {
       continue;
     }
     if (xml.TextOf("IsTruncated") != "true") return uploads;
-    const auto [marker, is_new] =
-        markers.emplace(xml.TextOf("NextKeyMarker"), xml.TextOf("NextUploadIdMarker"));
+    const auto [marker, is_new] = markers.emplace(DecodeKey(xml, xml.TextOf("NextKeyMarker")),
+                                                  xml.TextOf("NextUploadIdMarker"));
     if (!is_new) break;
     call.request.query["key-marker"] = marker->first;
     call.request.query["upload-id-marker"] = marker->second;
