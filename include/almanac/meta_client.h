@@ -272,7 +272,7 @@ class MetaClient {
 
   /// The group that covers `time`: one that is there (no command is sent) or a new one. A false
   /// view, and no error, where there are no data nodes to hold it. kInvalid: the largest number,
-  /// which no point has for its time.
+  /// which no point has for its time. An empty `policy` is the default one, as the cache has it.
   [[nodiscard]] Expected<Held<ShardGroupView>> CreateShardGroup(std::string database,
                                                                 std::string policy, UnixNanos time,
                                                                 Timeout timeout = {});

@@ -98,6 +98,23 @@ TEST_F(CommandCalls, M08_QueriesSubscriptionsAndUsers) {
   EXPECT_EQ(types, (std::vector<std::int32_t>{11, 12, 21, 22, 13, 16, 18, 15, 14}));
 }
 
+TEST_F(CommandCalls, AShardGroupWithoutAPolicyIsInTheDefaultOne) {
+  ASSERT_TRUE(client_->CreateDataNode("d:1", "d:2") && client_->CreateDatabase("db"));
+  RetentionPolicySpec day;
+  day.name = "day";
+  ASSERT_TRUE(client_->CreateRetentionPolicy("db", day, true));
+  const std::vector<std::int32_t>& types = Watch();
+  const auto made = client_->CreateShardGroup("db", "", 0);
+  ASSERT_TRUE(made && made->view);
+  for (const char* policy : {"", "day"}) {
+    const auto again = client_->CreateShardGroup("db", policy, 0);
+    ASSERT_TRUE(again && again->view);
+    EXPECT_EQ(again->view.id(), made->view.id());
+  }
+  EXPECT_EQ(types.size(), 1U);
+  EXPECT_FALSE(client_->CreateShardGroup("absent", "", 0));
+}
+
 /// Each call would make one more that covers nothing.
 TEST_F(CommandCalls, MakeNoShardGroupForATimeThatNoPointHas) {
   ASSERT_TRUE(client_->CreateDatabase("db"));

@@ -39,6 +39,9 @@ Expected<Held<ShardGroupView>> MetaClient::CreateShardGroup(std::string database
                        "the timestamp is outside the range of valid point times"};
   }
   Metadata now = metadata();
+  if (const DatabaseView in = now.FindDatabase(database); in && policy.empty()) {
+    policy = in.default_retention_policy();
+  }
   const auto group_in = [&](const Metadata& version) {
     const RetentionPolicyView found = PolicyNamed(version, database, policy);
     return found ? found.ShardGroupAt(time) : ShardGroupView();
