@@ -179,7 +179,11 @@ void Reword(const supervisor::CensusReport& census, Cause* cause) {
       fault.advice.insert(0, AdviceOnOpenUploads(*census.cluster, fault.nodes));
     }
     // Advise one heal for all nodes: a second heal would refuse the shards of the first.
-    if (fault.code == "data-node-down" && !fault.commands.empty()) {
+    if (fault.code == "data-node-down" && LacksNodesForHeal(census)) {
+      fault.advice = std::string("start or restart them; only if they are lost permanently, ") +
+                     kAddNodeFirst + "restore their replicas";
+      fault.commands.clear();
+    } else if (fault.code == "data-node-down" && !fault.commands.empty()) {
       fault.commands = {"influxd-ctl heal"};
     } else if (fault.code == "data-node-down") {
       fault.advice = "start or restart them; only if they are lost permanently, remove them";

@@ -72,6 +72,18 @@ class Causes : public ::testing::Test {
   std::vector<HealthReason> reasons_;
 };
 
+TEST_F(Causes, NoHealIsOfferedWhileTooFewNodesRun) {
+  AddShard(supervisor::ShardHealth::kUnderReplicated, {NodeId(1), NodeId(2)}).wanted = 8;
+  Stop(1);
+  Stop(2);
+  const HealthReason fault = GroupByCause(reasons_, census_).at(0).fault;
+  EXPECT_THAT(fault.advice, HasSubstr("first add a data node"));
+  EXPECT_THAT(fault.commands, ElementsAre());
+  tally_->faults.back().standing.wanted = 7;
+  EXPECT_THAT(GroupByCause(reasons_, census_).at(0).fault.commands,
+              ElementsAre("influxd-ctl heal"));
+}
+
 TEST_F(Causes, TwoNodesThatAreDownAreOneCause) {
   for (int i = 0; i < 10; ++i)
     AddShard(supervisor::ShardHealth::kUnavailable, {NodeId(1), NodeId(2)});

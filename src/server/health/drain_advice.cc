@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/text/lists.h"
@@ -46,6 +47,18 @@ std::vector<std::string> DrainsInTheWay(const supervisor::CensusReport& report) 
 }
 
 }  // namespace
+
+bool LacksNodesForHeal(const supervisor::CensusReport& report, NodeId owner) {
+  const auto running = std::ranges::count_if(report.nodes, [](const auto& node) {
+    return node.state != supervisor::DataNodeState::kDown;
+  });
+  return std::ranges::any_of(report.shards->faults, [&](const supervisor::ShardFault& fault) {
+    const supervisor::ShardStanding& shard = fault.standing;
+    return shard.health == supervisor::ShardHealth::kUnderReplicated &&
+           std::cmp_less(running, shard.wanted) &&
+           (owner == NodeId() ? !shard.down.empty() : std::ranges::contains(shard.down, owner));
+  });
+}
 
 void NameDrainsBeforeHeal(const supervisor::CensusReport& report, HealthReason* reason) {
   if (!report.cluster ||

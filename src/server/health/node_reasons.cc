@@ -19,6 +19,7 @@
 #include "model/jobs/shard_jobs.h"
 #include "server/health/capacity_reason.h"
 #include "server/health/catch_up_reason.h"
+#include "server/health/drain_advice.h"
 #include "server/health/losses.h"
 #include "supervisor/census/shard_notes.h"
 #include "supervisor/fitness/readiness.h"
@@ -113,7 +114,9 @@ HealthReason DownNodeReason(const supervisor::CensusReport& census,
                           "restart the node if it is still down",
                       .dangerous = {DataNodeRemoval(census, node)}};
   reason.advice += "; only if it is lost permanently, ";
-  if (CanHealReplace(census, node)) {
+  if (LacksNodesForHeal(census, node.node.id)) {
+    reason.advice += std::string(kAddNodeFirst) + "restore its replicas and remove it";
+  } else if (CanHealReplace(census, node)) {
     reason.advice += "restore its replicas and remove it";
     reason.commands = {"influxd-ctl heal " + ShellWord(node.node.tcp_address)};
   } else {

@@ -10,6 +10,7 @@
 
 #include "base/text/ages.h"
 #include "base/text/lists.h"
+#include "server/health/drain_advice.h"
 #include "server/health/waiting_nodes.h"
 
 namespace almanac::server {
@@ -130,10 +131,10 @@ std::vector<Cause> ExplainOutage(std::vector<Cause> causes, const supervisor::Ce
   if (std::ranges::any_of(servers, &ServerStatus::is_leader))
     outage->impact = ImpactOnClients(census, std::ranges::any_of(causes, IsWaitOfNodes));
   if (hosts.empty()) return causes;
-  fault.advice =
-      "check the power and the network of " + NameList("host", hosts, kOutageNamesMax) +
-      ", and start the services that are down; only if a host is lost permanently, restore its "
-      "replicas and remove its data node and its server";
+  fault.advice = "check the power and the network of " + NameList("host", hosts, kOutageNamesMax) +
+                 ", and start the services that are down; only if a host is lost permanently, " +
+                 (LacksNodesForHeal(census) ? kAddNodeFirst : "") +
+                 "restore its replicas and remove its data node and its server";
   const auto is_on_down_host = [&](const Cause& cause) {
     return !cause.fault.server.empty() && hosts.contains(HostPartOf(cause.fault.server));
   };

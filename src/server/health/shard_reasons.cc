@@ -151,6 +151,14 @@ bool AdviseRestarts(const supervisor::CensusReport& report, supervisor::ShardHea
   return is_enough;
 }
 
+/// For under-replicated shards with an owner that is down. The last command of `reason` is a heal.
+void AdviseOnDownOwners(const supervisor::CensusReport& report, HealthReason* reason) {
+  if (!LacksNodesForHeal(report)) return NameDrainsBeforeHeal(report, reason);
+  reason->advice = std::string("start the data nodes that are down; if they are lost, ") +
+                   kAddNodeFirst + "restore the replicas";
+  reason->commands.pop_back();
+}
+
 /// For under-replicated shards whose owners all run.
 void AdviseOnMissingReplicas(const supervisor::CensusReport& report, HealthReason* reason) {
   const auto lacks_copy = [](const supervisor::ShardFault& fault) {
@@ -314,7 +322,7 @@ std::vector<HealthReason> ShardReasons(const supervisor::CensusReport& report) {
                      : "start the data nodes that are down; if they are lost, restore the replicas",
       first_step == nullptr ? "influxd-ctl heal" : nullptr);
   if (first_step == nullptr && !is_explained && tally.under_replicated > 0) {
-    (down.empty() ? AdviseOnMissingReplicas : NameDrainsBeforeHeal)(report, &reasons.back());
+    (down.empty() ? AdviseOnMissingReplicas : AdviseOnDownOwners)(report, &reasons.back());
   }
   add(tally.incomplete, "replicas-incomplete", "a replica that lacks points, so queries miss them",
       "if a DELETE or DROP has failed, repeat it while all nodes run, because a merge brings back "

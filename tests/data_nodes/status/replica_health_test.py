@@ -31,7 +31,8 @@ class ReplicaHealth(unittest.TestCase):
                 found = reasons(server)["shards-under-replicated"]
                 self.assertEqual(found["text"],
                                  f"1 of 3 shards has fewer replicas than the replication factor; down: {dead.tcp}")
-                self.assertIn("influxd-ctl heal", found["commands"])
+                self.assertEqual(found["commands"], ["influxd-ctl show-shards -m"], "no node could take a replica")
+                self.assertIn("first add a data node", json.dumps(found))
             metrics = pc.request(cluster.nodes[2].http, "GET", "/metrics")[2].decode()
             for health, count in (("healthy", 1), ("under-replicated", 1), ("unavailable", 1), ("ownerless", 0)):
                 self.assertIn(f'almanac_shards{{health="{health}"}} {count}\n', metrics)
