@@ -12,10 +12,23 @@
 namespace almanac::ctl {
 namespace {
 
+/// If the server has refused a credential that comes from an empty file: that file and its flag.
+std::string FindEmptyFile(const Invocation& invocation, const Refusal& refusal) {
+  if (refusal.status != 401 && refusal.kind != http::ErrorKind::kNoAdminUser) return "";
+  const GlobalFlags& flags = invocation.flags();
+  if (invocation.auth() == AuthType::kJwt && flags.secret.empty() && !flags.secret_file.empty()) {
+    return "-secret-file " + ShellWord(flags.secret_file);
+  }
+  const bool is_password = invocation.auth() == AuthType::kBasic && refusal.status == 401;
+  if (!is_password || !flags.password.empty() || flags.password_file.empty()) return "";
+  return "-pwd-file " + ShellWord(flags.password_file);
+}
+
 /// Refusals whose texts are the original's, and the last word there.
 bool IsRecorded(const Invocation& invocation, const Refusal& refusal) {
   if (refusal.is_clock_ahead || (refusal.status == 401 && invocation.lacks_password()))
     return false;
+  if (!FindEmptyFile(invocation, refusal).empty()) return false;
   // This refusal is recorded only for a user with a password.
   if (refusal.kind == http::ErrorKind::kNoAdminUser) return invocation.auth() == AuthType::kBasic;
   switch (refusal.status) {
@@ -72,6 +85,15 @@ std::string NextStep(const Invocation& invocation, const Refusal& refusal) {
   }
   if (refusal.kind == http::ErrorKind::kStarting) {
     return "retry with a longer -timeout, or read the log of " + refusal.node;
+  }
+  if (const std::string file = FindEmptyFile(invocation, refusal); !file.empty()) {
+    const bool is_token = invocation.auth() == AuthType::kJwt;
+    const char* secret =
+        invocation.flags().user.empty() ? "internal-shared-secret" : "shared-secret";
+    return file + " is empty; write " +
+           (is_token ? "the " + std::string(secret) + " from the configuration of " + refusal.node
+                     : "the user's password") +
+           " into it";
   }
   // A server accepts a right cluster token, whether or not an admin user exists.
   if (invocation.auth() == AuthType::kJwt && invocation.flags().user.empty() &&

@@ -28,9 +28,11 @@ CommandResult CheckIsLed(Invocation& invocation) {
         (down.empty() ? "" : "; down: " + down) +
         "; retry in a few seconds; if it does not end, run: " + invocation.Run(bind, "health"));
   }
-  return OperationError(HasNoLeader(bind) + "; up: " + (up.empty() ? "none" : up) +
-                        "; down: " + (down.empty() ? "none" : down) +
-                        "; start the nodes that are down, then retry");
+  return OperationError(
+      HasNoLeader(bind) + "; up: " + (up.empty() ? "none" : up) +
+      "; down: " + (down.empty() ? "none" : down) +
+      "; start the nodes that are down, then retry; only if a majority is lost permanently, use "
+      "`influxd-meta recover` (docs/recovery.md#recover-from-a-lost-quorum)");
 }
 
 }  // namespace almanac::ctl

@@ -104,6 +104,15 @@ TEST_F(CtlNextStep, LeadsToTheFirstAdminUser) {
       << next;
 }
 
+TEST_F(CtlNextStep, TheSecondNameRefusesBindAndNamesAdmin) {
+  const Ran ran = Call("influxd_ctl", {"-bind", node_.address(), "remove-meta", "m:8091"});
+  EXPECT_EQ(ran.status, 2);
+  EXPECT_EQ(ran.err,
+            "remove-meta: influxd_ctl asks an admin service, and does not use -bind\n"
+            "use influxd-ctl instead, or name that service: influxd_ctl -admin 127.0.0.1:8084 "
+            "remove-meta m:8091\n");
+}
+
 TEST_F(CtlNextStep, SaysThatARefusedSecretIsWrong) {
   const std::vector<std::string> line = {"-bind",   node_.address(), "-auth-type", "jwt",
                                          "-secret", "typo",          "show"};

@@ -125,6 +125,22 @@ bool NeedsOneServer(const Command& command, const CommandFlags& flags,
          (command.asks == Asks::kMetaNodeOrAdmin && !invocation.uses_admin());
 }
 
+/// influxd_ctl asks the admin service of its own host, which may be in another cluster than -bind.
+CommandResult CheckBindIsUsed(const Command& command, const Invocation& invocation) {
+  const GlobalFlags& flags = invocation.flags();
+  if (command.asks != Asks::kMetaNodeOrAdmin || !invocation.uses_admin() ||
+      flags.sources.contains("admin") || !std::ranges::contains(flags.named, "bind")) {
+    return {};
+  }
+  const std::string first = flags.bind.substr(0, flags.bind.find(','));
+  const std::string admin = first.substr(0, first.rfind(':')) + ":8084";
+  const std::string& program = invocation.environment().program;
+  return NewError(CommandError{true, program + " asks an admin service, and does not use -bind",
+                               "use influxd-ctl instead, or name that service: " + program +
+                                   " -admin " + ShellWord(admin) + invocation.Given(kTlsFlags) +
+                                   invocation.Given(kUserFlags) + " " + invocation.command_line()});
+}
+
 /// The checks that every command has in common, its own, and then it or what it would do.
 CommandResult RunChecked(const Command& command, const CommandFlags& flags,
                          const Arguments& arguments, Invocation& invocation) {
@@ -139,6 +155,7 @@ CommandResult RunChecked(const Command& command, const CommandFlags& flags,
         true, "the admin service does not support this command",
         "use -bind instead of -admin: " + invocation.Run("<host:8091>", command.name)});
   }
+  if (auto used = CheckBindIsUsed(command, invocation); !used) return used;
   if (NeedsOneServer(command, flags, invocation)) {
     if (auto chosen = ChooseServer(invocation); !chosen) return chosen;
     if (command.name == "backup") {

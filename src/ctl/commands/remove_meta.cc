@@ -9,6 +9,7 @@
 #include "ctl/commands/definitions.h"
 #include "ctl/dry_run/plans.h"
 #include "ctl/json_answers.h"
+#include "ctl/lost_quorum.h"
 #include "ctl/survey.h"
 #include "http/url.h"
 
@@ -61,7 +62,11 @@ CommandResult RemoveByAdmin(Invocation& invocation, const CommandFlags& flags,
   const auto body = invocation.Ask(question);
   if (!body) {
     auto error = Failed(invocation, body.error()).error();
-    error.next = NextStep(body.error(), invocation, address);
+    // If the service is there but gave no response, the general advice on TLS applies.
+    if (body.error().status != 0 || body.error().found.service == http::Service::kNone ||
+        body.error().is_outcome_unknown()) {
+      error.next = NextStep(body.error(), invocation, address);
+    }
     error.is_next_quiet = false;
     return std::unexpected(std::move(error));
   }
@@ -105,8 +110,15 @@ CommandResult RemoveByForce(Invocation& invocation, const CommandFlags& flags,
   const auto removed = invocation.Post(
       kCluster, "/remove",
       {{"force", "true"}, {"httpAddr", address}, {"tcpAddr", flags.tcp_address}}, 204);
-  if (!removed) return Failed(invocation, removed.error());
-  return {};
+  if (removed) return {};
+  auto failure = Failed(invocation, removed.error());
+  if (removed.error().status != 503) return failure;
+  // Scripts get this advice too, because a retry cannot help them.
+  if (auto led = CheckIsLed(invocation); !led) {
+    failure.error().next = std::move(led.error().message);
+    failure.error().is_next_quiet = false;
+  }
+  return failure;
 }
 
 /// What the servers' own list says, before anybody agrees; without one it is left to the removal.
