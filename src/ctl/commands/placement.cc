@@ -8,6 +8,7 @@
 
 #include "base/numbers.h"
 #include "base/text/lists.h"
+#include "base/text/quantities.h"
 #include "ctl/command_line/own_flags.h"
 #include "ctl/commands/definitions.h"
 #include "ctl/jobs/job_client.h"
@@ -191,6 +192,32 @@ CommandResult ListMinReplicas(JobClient& client, const PlacementFlags& flags) {
   return {};
 }
 
+/// Prints the job that the change in the dry run `reply` would cause. Returns its number of shards.
+std::uint64_t PrintMinimumPlan(const boost::json::object& reply, std::ostream& out) {
+  const boost::json::value* plan = reply.if_contains("plan");
+  if (plan == nullptr || !plan->is_object()) return 0;
+  PrintJobPlan(plan->get_object(), out);
+  for (const std::string& warning : http::JsonTexts(plan->get_object(), "warnings")) {
+    PrintWrapped("warning: " + warning, out);
+  }
+  return http::JsonNumber(plan->get_object(), "move-count");
+}
+
+/// Asks a person before the change starts a job. Scripts get no question.
+CommandResult ConfirmMinimum(JobClient& client, FormFields form) {
+  Invocation& invocation = client.invocation();
+  if (!invocation.environment().is_interactive()) return {};
+  form.emplace_back("dry-run", "true");
+  const JsonReply reply = client.Post("/min-replicas", std::move(form));
+  if (!reply) return std::unexpected(reply.error());
+  std::ostream& err = invocation.environment().err;  // Standard output may be redirected.
+  const std::uint64_t count = PrintMinimumPlan(*reply, err);
+  if (count == 0 ||
+      invocation.Confirm("Raise the minimum, and copy " + FormatCount(count, "shard"), err))
+    return {};
+  return NewError({false, "not confirmed; nothing was changed", ""});
+}
+
 CommandResult RunMinReplicas(Invocation& invocation, const CommandFlags& all_flags,
                              const Arguments& arguments) {
   const auto& flags = OwnFlags<PlacementFlags>(all_flags);
@@ -205,7 +232,11 @@ CommandResult RunMinReplicas(Invocation& invocation, const CommandFlags& all_fla
   FormFields form = {{"replicas", arguments.front()}};
   if (!flags.database.empty()) form.emplace_back("db", flags.database);
   if (flags.is_for_inherited) form.emplace_back("inherited", "true");
-  if (flags.is_dry_run) form.emplace_back("dry-run", "true");
+  if (flags.is_dry_run) {
+    form.emplace_back("dry-run", "true");
+  } else if (!all_flags.yes) {
+    if (CommandResult agreed = ConfirmMinimum(client, form); !agreed) return agreed;
+  }
   const JsonReply reply = client.Post("/min-replicas", std::move(form));
   if (!reply) return std::unexpected(reply.error());
   invocation.SetAnswer(boost::json::serialize(*reply));
@@ -230,6 +261,9 @@ CommandResult RunMinReplicas(Invocation& invocation, const CommandFlags& all_fla
         "Note: with one replica, a lost disk loses points; `rebalance` removes the replicas that "
         "no policy asks for",
         invocation.out());
+  } else if (reply->contains("plan")) {
+    if (PrintMinimumPlan(*reply, invocation.out()) == 0)
+      invocation.out() << "No shard would be copied\n";
   } else if (http::JsonFlag(*reply, "stored")) {
     PrintWrapped("Note: if existing shards have fewer, the leader adds them; see `jobs`",
                  invocation.out());
@@ -249,7 +283,9 @@ Command MinReplicasCommand() {
                  OwnFlag<&PlacementFlags::database>},
                 {"dry-run", "", "change nothing", OwnFlag<&PlacementFlags::is_dry_run>},
                 {"inherited", "", "all databases that an upgrade or import has left one replica",
-                 OwnFlag<&PlacementFlags::is_for_inherited>}},
+                 OwnFlag<&PlacementFlags::is_for_inherited>},
+                {"y", "", "on a terminal, do not ask before shards are copied",
+                 &CommandFlags::yes}},
       .run = RunMinReplicas,
       .is_ours = true,
       .refuses_empty_values = true};

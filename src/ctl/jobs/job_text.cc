@@ -84,11 +84,17 @@ void PrintNodeUsage(const boost::json::object& plan, std::ostream& out) {
     return before == after ? before : before + " -> " + after;
   };
   std::vector<TableRow> rows = {{"Node", "State", "Shards", "Size", "Zone"}};
+  const bool has_free =
+      std::ranges::any_of(nodes, [](const auto& node) { return node.contains("bytes-free"); });
+  if (has_free) rows.front().insert(rows.front().end() - 1, "Free now");
   for (const boost::json::object& node : nodes) {
     rows.push_back({JsonText(node, "tcpAddr"), JsonText(node, "state"),
                     change(NumberText(node, "shards"), NumberText(node, "shards-after")),
                     change(SizeText(node, "bytes"), SizeText(node, "bytes-after")),
                     JsonText(node, "zone")});
+    if (!has_free) continue;
+    rows.back().insert(rows.back().end() - 1,
+                       node.contains("bytes-free") ? SizeText(node, "bytes-free") : "unknown");
   }
   out << "\n";
   for (const std::string& line : TableLines(rows)) out << line << "\n";

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -21,10 +22,13 @@
 #include "server/api/on_worker.h"
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
+#include "server/api/shards/jobs_json.h"
 #include "store/execute_and_wait.h"
 #include "supervisor/census/census.h"
 #include "supervisor/census/space.h"
+#include "supervisor/orders/job_starter.h"
 #include "supervisor/placement/capacity.h"
+#include "supervisor/placement/layout_of.h"
 #include "supervisor/placement/plan_notes.h"
 
 namespace almanac::server::routes {
@@ -196,6 +200,30 @@ std::string WhyNotSpread(const ApiContext& context, const model::SetPlacementRul
          "(docs/gateway_setup.md) and wait a minute, or accept that with -force";
 }
 
+/// The plan of the job that the leader would start in `cluster`, with the nodes' free space.
+/// Blocks.
+Result<boost::json::object> MinimumPlanJson(const ApiContext& context,
+                                            const std::shared_ptr<const model::Cluster>& cluster) {
+  constexpr std::size_t kListedShardsMax = 20;
+  const auto census = context.data.census.Refresh();
+  if (!census) return std::unexpected(census.error());
+  const WallTime now = context.clock.WallNow();
+  const supervisor::ShardOrder order{.kind = supervisor::OrderKind::kMinimum, .is_dry_run = true};
+  const auto planned = supervisor::PlanJob(
+      order, cluster, **census, now,
+      supervisor::placement::LayoutOf(
+          *cluster, **census, now, {.capacity_percent = context.observed.health.capacity_percent}),
+      nullptr);
+  if (!planned) return std::unexpected(planned.error());
+  boost::json::object plan = PlanJson(order, *planned, kListedShardsMax);
+  for (boost::json::value& node : plan["nodes"].as_array()) {
+    const auto disk =
+        supervisor::ShardDiskOf(**census, NodeId(node.at("id").to_number<std::uint64_t>()));
+    if (disk) node.as_object()["bytes-free"] = disk->space.free / disk->nodes;
+  }
+  return plan;
+}
+
 /// It blocks, so run it on a worker thread.
 template <typename Change>
 void StorePlacementChange(const CallPtr& call, const Change& command, bool is_dry_run) {
@@ -213,6 +241,12 @@ void StorePlacementChange(const CallPtr& call, const Change& command, bool is_dr
       PlacementJson(*applied.next, *context.data.census.report(), command.database);
   out["dry-run"] = is_dry_run;
   out["stored"] = applied.outcome.value != 0;
+  if (std::is_same_v<Change, model::SetMinReplicas> && is_dry_run &&
+      model::RulesOf(*applied.next).unsettled_raises > 0) {
+    auto plan = MinimumPlanJson(context, applied.next);
+    if (!plan) return FailJobRequest(call, plan.error());
+    out["plan"] = std::move(*plan);
+  }
   call->Json(boost::json::serialize(out));
 }
 
@@ -270,8 +304,9 @@ void ChangeMinReplicas(const CallPtr& call) {
     parameters.Reject("the minimum must be default, or a number from 1 to " +
                       std::to_string(model::kMinReplicasMax));
   }
-  model::SetMinReplicas command{ReadPlacedDatabase(call, /*must_exist=*/true, &parameters),
-                                static_cast<std::uint32_t>(replicas), parameters.Flag("inherited")};
+  model::SetMinReplicas command{
+      ReadPlacedDatabase(call, !parameters.Flag("in-advance"), &parameters),
+      static_cast<std::uint32_t>(replicas), parameters.Flag("inherited")};
   if (command.is_for_inherited && !command.database.empty()) {
     parameters.Reject("'inherited' excludes 'db'");
   }
