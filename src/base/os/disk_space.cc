@@ -11,8 +11,10 @@ std::optional<DiskSpace> MeasureDisk(const std::string& path) {
   struct stat file = {};
   struct statvfs disk = {};
   if (::stat(path.c_str(), &file) != 0 || ::statvfs(path.c_str(), &disk) != 0) return std::nullopt;
+  // No file can be created without an inode. Some file systems, such as Btrfs, count none.
+  const bool lacks_inodes = disk.f_files > 0 && disk.f_favail == 0;
   const DiskSpace space{(disk.f_blocks - disk.f_bfree + disk.f_bavail) * disk.f_frsize,
-                        disk.f_bavail * disk.f_frsize, file.st_dev};
+                        lacks_inodes ? 0 : disk.f_bavail * disk.f_frsize, file.st_dev};
   return space.is_valid() ? std::optional(space) : std::nullopt;
 }
 

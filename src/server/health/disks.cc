@@ -57,6 +57,13 @@ std::string FullnessText(const DiskSpace& space) {
          FormatBytes(space.free) + " free";
 }
 
+/// A disk without free inodes is reported as one without free bytes.
+std::string InodeAdvice(const DiskSpace& space) {
+  return space.free > 0
+             ? ""
+             : "if df -i on that host shows no free inodes, remove many small files; otherwise ";
+}
+
 /// The advice is for the largest of the three parts.
 void AdviseOnDisk(const DiskContents& contents, std::uint64_t other, HealthReason* reason) {
   if (other > std::max(contents.shards, contents.handoff)) {
@@ -99,6 +106,7 @@ std::optional<HealthReason> NodeDiskReason(const ClusterFacts& facts, const Memb
   reason.text += "; shards take " + FormatBytes(contents.shards) + ", handoff " +
                  FormatBytes(contents.handoff) + ", and other files " + FormatBytes(other);
   AdviseOnDisk(contents, other, &reason);
+  reason.advice.insert(0, InodeAdvice(space));
   return reason;
 }
 
@@ -154,7 +162,8 @@ std::vector<HealthReason> DiskReasons(const ClusterFacts& facts) {
     } else if (supervisor::IsFilling(*disk.space, 0, facts.capacity_percent)) {
       reasons.push_back({.code = "disk-filling",
                          .text = "the disk of server " + disk.address + FullnessText(*disk.space),
-                         .advice = "find what fills it with du on that host, and remove files that "
+                         .advice = InodeAdvice(*disk.space) +
+                                   "find what fills it with du on that host, and remove files that "
                                    "are not the server's; or enlarge the disk"});
     }
   }

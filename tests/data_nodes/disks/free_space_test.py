@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import random
+import subprocess
 import unittest
 
 import disk_kit
@@ -54,6 +55,22 @@ class FreeSpace(unittest.TestCase):
             if found := [each for each in status(self.cluster)["reasons"] if each["code"].startswith("disk-")]:
                 return found[0]
         return self.fail("no warning")
+
+    def test_a_disk_without_free_inodes_is_full(self):
+        self.begin()
+        limited, uncounted = self.cluster.new_data(), self.cluster.new_data()
+        self.enterContext(disk_kit.small_disk(limited))
+        self.enterContext(disk_kit.small_disk(uncounted, inodes=0))
+        for node in (limited, uncounted):
+            self.cluster.must("add-data", node.start().tcp)
+        self.cluster.let_the_leader_see()
+        self.assertEqual(os.statvfs(uncounted.root).f_files, 0)
+        disk = os.statvfs(limited.root)
+        subprocess.run(["mount", "-o", f"remount,nr_inodes={disk.f_files - disk.f_ffree}", limited.root], check=True)
+        full = self.reason("disk-too-full")
+        self.assertRegex(full["text"], f"{limited.tcp} .* is 100% full")
+        self.assertIn("df -i", full["do"])
+        self.assertGreater(self.free_of(uncounted), 40 * MIB)
 
     def test_every_interface_shows_a_disk_that_a_foreign_file_fills(self):
         self.begin(3)

@@ -61,11 +61,12 @@ def write_during_removal(node: data_node.DataNode, database: str, removed: int, 
         removal.result()
 
 
-def _mount_tmpfs(path: str, size: int) -> None:
+def _mount_tmpfs(path: str, size: int, inodes: int | None = None) -> None:
     if ctypes.CDLL(None).unshare(_CLONE_NEWNS) != 0:
         raise unittest.SkipTest("a real node's disk can be filled only with the right to mount a tmpfs")
     subprocess.run(["mount", "--make-rprivate", "/"], check=True)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", path], check=True)
+    options = f"size={size}" + ("" if inodes is None else f",nr_inodes={inodes}")
+    subprocess.run(["mount", "-t", "tmpfs", "-o", options, "tmpfs", path], check=True)
 
 
 @contextlib.contextmanager
@@ -90,12 +91,12 @@ def handoff_volume(node: data_node.DataNode, size: int) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def small_disk(node: data_node.DataNode) -> Iterator[None]:
+def small_disk(node: data_node.DataNode, inodes: int | None = None) -> Iterator[None]:
     """Prepares a node that has not started for fill(). A real one gets a tmpfs, which only this test can see."""
     if not node.program.is_real:
         yield
         return
-    _mount_tmpfs(node.root, DISK_BYTES)
+    _mount_tmpfs(node.root, DISK_BYTES, inodes)
     # The node must still be able to log, and to save its configuration and its list of servers.
     outside = node.root + "-outside"
     os.makedirs(os.path.join(outside, "meta"))
