@@ -68,20 +68,23 @@ class RestoreSelector {
     }
   }
 
+  void AddMinimums(const model::PlacementRules& saved) {
+    selection_.minimums[""] = saved.min_replicas;
+    for (const model::RestoredDatabase& database : selection_.databases) {
+      const model::DatabaseHomes entry = saved.EntryOf(database.name);
+      if (entry.min_replicas == 0 || entry.is_inherited) continue;
+      selection_.minimums[database.name] = entry.min_replicas;
+    }
+  }
+
   /// Call it after the databases have been added.
   void AddRules(const model::PlacementRules& stored, const model::PublicState& state) {
     const model::PlacementRules saved = model::WithDefaults(stored, state);
     const auto add = [&](const std::string& database, model::PlacementRule rule) {
       if (rule != model::PlacementRule::kUnset) selection_.rules.push_back({database, rule});
     };
-    for (const model::RestoredDatabase& database : selection_.databases) {
-      const std::uint32_t minimum = saved.MinReplicasOf(SavedNameOf(database));
-      if (minimum <= model::kDefaultMinReplicas) continue;
-      selection_.warnings.push_back("the minimum of " + std::to_string(minimum) + " replicas of " +
-                                    database.name +
-                                    " is not restored; set it again with min-replicas");
-    }
     if (options_.is_cluster) {
+      if (stored.has_defaults()) AddMinimums(stored);
       add("", saved.fallback);
       saved.databases.ForEach(
           [&](const model::DatabaseHomes& each) { add(each.database, each.rule); });
@@ -89,6 +92,12 @@ class RestoreSelector {
     }
     for (const model::RestoredDatabase& database : selection_.databases) {
       const std::string& name = SavedNameOf(database);
+      if (const std::uint32_t minimum = saved.MinReplicasOf(name);
+          minimum > model::kDefaultMinReplicas) {
+        selection_.warnings.push_back("the minimum of " + std::to_string(minimum) +
+                                      " replicas of " + database.name +
+                                      " is not restored; set it again with min-replicas");
+      }
       if (saved.IsTogether(name)) {
         add(database.name, model::PlacementRule::kTogether);
       } else if (model::IsSplit(*state.databases.Find(name))) {

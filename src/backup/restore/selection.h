@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -48,6 +49,9 @@ struct RestoreSelection {
   /// Placement rules, under the new names and without homes; the cluster's has no name. With
   /// `is_cluster`, all saved rules; otherwise `together` for each database that was kept together.
   std::vector<model::SetPlacementRule> rules;
+  /// Only with `is_cluster`: the minimum of replicas, under the name "", and the exceptions of the
+  /// restored databases that an operator has set.
+  std::map<std::string, std::uint32_t> minimums;
   /// Only with `is_cluster`, and then also with `omits_subscriptions`, so that a plan can name
   /// them.
   std::vector<model::CreateSubscription> subscriptions;

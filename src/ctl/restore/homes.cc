@@ -210,9 +210,26 @@ CommandResult RestorePlacementPlanner::ChooseRules(const backup::RestoreSelectio
   return {};
 }
 
+void RestorePlacementPlanner::AdoptMinimums(const backup::RestoreSelection& selection,
+                                            model::PlacementRules* rules) {
+  for (const auto& [database, wanted] : selection.minimums) {
+    model::DatabaseHomes entry = rules->EntryOf(database);
+    std::uint32_t& minimum = database.empty() ? rules->min_replicas : entry.min_replicas;
+    if (minimum == wanted) continue;
+    minimums_[database] = {std::exchange(minimum, wanted), wanted};
+    if (!database.empty()) rules->Put(std::move(entry));
+  }
+}
+
 CommandResult RestorePlacementPlanner::Choose(const backup::SavedBackup& saved,
                                               const backup::RestoreSelection& selection,
                                               const RestoreTarget& target, RestoreReview* review) {
+  for (const auto& [database, change] : minimums_) {
+    review->would.push_back((database.empty()
+                                 ? "set the cluster's minimum of replicas"
+                                 : "set the minimum of replicas of database " + database) +
+                            " to " + std::to_string(change.wanted));
+  }
   // If this run resumes an open restore, the owners of its shards have already been chosen.
   if (std::ranges::contains(target.open, review->source, &ShownRestore::source)) return {};
   if (CommandResult chosen = ChooseRules(selection, target, review); !chosen) return chosen;
@@ -245,6 +262,20 @@ CommandResult RestorePlacementPlanner::Choose(const backup::SavedBackup& saved,
 }
 
 CommandResult RestorePlacementPlanner::Store() {
+  for (auto change = minimums_.begin(); change != minimums_.end();) {
+    const auto& [database, minimum] = *change;
+    CommandResult stored = PostMinimum(database, minimum.wanted);
+    if (stored) {
+      ++change;
+      continue;
+    }
+    // Below feature level 14, a database must exist before it gets an exception.
+    const int status = stored.error().status;
+    if (database.empty() || (status != 400 && status != 409)) return stored;
+    invocation_.Warn("the minimum of replicas of database " + database + " is not restored (" +
+                     stored.error().message + "); set it afterwards with min-replicas");
+    change = minimums_.erase(change);
+  }
   for (const auto& [database, change] : changes_) {
     if (change.wanted == change.earlier) continue;
     if (CommandResult stored = PostPlacementRule(database, change.wanted, {}); !stored)
@@ -260,6 +291,14 @@ CommandResult RestorePlacementPlanner::Store() {
 }
 
 void RestorePlacementPlanner::Release(bool has_begun) {
+  for (const auto& [database, change] : minimums_) {
+    if (has_begun) break;
+    if (const CommandResult reset = PostMinimum(database, change.earlier); !reset) {
+      invocation_.Warn("the cluster may keep a minimum of replicas of this restore: " +
+                       reset.error().message);
+      break;
+    }
+  }
   std::map<std::string, model::PlacementRule> resets;
   for (const Choice& choice : choices_) {
     if (!has_begun || !choice.homes.empty()) resets[choice.database] = choice.earlier;
@@ -274,6 +313,15 @@ void RestorePlacementPlanner::Release(bool has_begun) {
           " may keep a placement rule of this restore: " + reset.error().message);
     }
   }
+}
+
+CommandResult RestorePlacementPlanner::PostMinimum(const std::string& database,
+                                                   std::uint32_t replicas) {
+  FormFields form = {{"replicas", replicas == 0 ? "default" : std::to_string(replicas)}};
+  if (!database.empty()) form.insert(form.end(), {{"db", database}, {"in-advance", "true"}});
+  const JsonReply reply = JobClient(invocation_).Post("/min-replicas", std::move(form));
+  if (!reply) return std::unexpected(reply.error());
+  return {};
 }
 
 CommandResult RestorePlacementPlanner::PostPlacementRule(const std::string& database,

@@ -9,6 +9,7 @@
 // Layer: ctl.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
@@ -22,6 +23,10 @@ namespace almanac::ctl {
 class RestorePlacementPlanner {
  public:
   explicit RestorePlacementPlanner(Invocation& invocation) : invocation_(invocation) {}
+
+  /// Puts the backup's minimums of replicas into `rules`, which are the cluster's, and remembers
+  /// them for Store(). Call it before anything is computed from `rules`.
+  void AdoptMinimums(const backup::RestoreSelection& selection, model::PlacementRules* rules);
 
   /// Chooses the rules and homes without storing them. Adds a warning to `review` for each database
   /// that the rules split, or for which too few nodes have room.
@@ -47,6 +52,13 @@ class RestorePlacementPlanner {
     model::PlacementRule wanted = model::PlacementRule::kUnset;
   };
 
+  /// 0 stands for no exception.
+  struct MinimumChange {
+    std::uint32_t earlier = 0;
+    std::uint32_t wanted = 0;
+  };
+
+  [[nodiscard]] CommandResult PostMinimum(const std::string& database, std::uint32_t replicas);
   [[nodiscard]] CommandResult ChooseRules(const backup::RestoreSelection& selection,
                                           const RestoreTarget& target, RestoreReview* review);
   /// Warns of databases that had no rule `together`, and were whole only because every node held
@@ -65,7 +77,8 @@ class RestorePlacementPlanner {
                                                 bool is_dry_run = false);
 
   Invocation& invocation_;
-  std::map<std::string, RuleChange> changes_;  ///< By database; "" is the cluster's default.
+  std::map<std::string, RuleChange> changes_;      ///< By database; "" is the cluster's default.
+  std::map<std::string, MinimumChange> minimums_;  ///< By the same names.
   std::vector<Choice> choices_;
 };
 

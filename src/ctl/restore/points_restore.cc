@@ -97,6 +97,7 @@ class PointsRestoreRun {
     }
     if (!granted) return granted;
     Report(skipped);
+    NameMissingGrants();
     if (cluster_) cluster_->Report();
     return skipped.verdict;
   }
@@ -121,6 +122,7 @@ class PointsRestoreRun {
       if (auto* homes = std::get_if<model::RestorePlacement>(&extra)) target_.rules = homes->rules;
     }
     target_.state = std::move(live->state);
+    homes_.AdoptMinimums(selection_, &target_.rules);
     target_.merge_command = [this, &flags](const std::string& database) {
       return FormatMergeCommandLine(invocation_, flags, saved_, database);
     };
@@ -400,6 +402,16 @@ class PointsRestoreRun {
       error.next += (error.next.empty() ? "run: " : "; ") + GrantCommand(invocation_, grant);
     }
     return error.message.empty() ? CommandResult() : std::unexpected(std::move(error));
+  }
+
+  /// A drop removes the grants on its database, so a restore alone leaves the users locked out.
+  void NameMissingGrants() {
+    if (review_.unrestored.grants.empty()) return;
+    invocation_.out() << "Without -grants, the saved grants were left out, so their users get 403; "
+                         "to add them, run:\n";
+    for (const backup::SavedGrant& grant : review_.unrestored.grants) {
+      invocation_.out() << "  " << PrintableText(GrantCommand(invocation_, grant)) << "\n";
+    }
   }
 
   void AwaitDataNodes() {

@@ -51,6 +51,18 @@ Outcome TooManyReplicas() {
   return Rejected("the minimum of replicas must not exceed " + std::to_string(kMinReplicasMax));
 }
 
+/// Whether `database`, which does not exist, may get an entry.
+Outcome CheckRoomInAdvance(const Draft& draft, const std::string& database) {
+  if (database.size() > limits::kNameBytesMax) return Rejected(text::kNameTooLong);
+  std::size_t in_advance = 0;
+  RulesOf(draft.internal).databases.ForEach([&](const DatabaseHomes& each) {
+    if (each.database != database && !IsPlaceable(draft, each.database)) ++in_advance;
+  });
+  if (in_advance < kRulesInAdvanceMax) return {};
+  return Rejected("too many rules for databases that do not exist: the limit is " +
+                  std::to_string(kRulesInAdvanceMax));
+}
+
 Outcome CheckPlacementRule(const Draft& draft, const SetPlacementRule& command) {
   if (command.rule > PlacementRule::kTogether) return Rejected("unknown placement rule");
   if (command.database.size() > limits::kNameBytesMax) return Rejected(text::kNameTooLong);
@@ -68,13 +80,7 @@ Outcome CheckPlacementRule(const Draft& draft, const SetPlacementRule& command) 
       IsPlaceable(draft, command.database)) {
     return {};
   }
-  std::size_t in_advance = 0;
-  RulesOf(draft.internal).databases.ForEach([&](const DatabaseHomes& each) {
-    if (each.database != command.database && !IsPlaceable(draft, each.database)) ++in_advance;
-  });
-  if (in_advance < kRulesInAdvanceMax) return {};
-  return Rejected("too many rules for databases that do not exist: the limit is " +
-                  std::to_string(kRulesInAdvanceMax));
+  return CheckRoomInAdvance(draft, command.database);
 }
 
 }  // namespace
@@ -165,9 +171,16 @@ Outcome ApplyTo(Draft& draft, const SetMinReplicas& command, const EntryContext&
     changed = rules.min_replicas != before.min_replicas ? 1 : 0;
   } else if (command.database == kInternalDatabase) {
     return Rejected("database \"_internal\" has no minimum of replicas");
-  } else if (!IsPlaceable(draft, command.database)) {
-    return Rejected("database not found: " + command.database);
   } else {
+    if (!IsPlaceable(draft, command.database)) {
+      // A restore stores the exception first, because it chooses the owners when it begins.
+      if (draft.internal.feature_level < FeatureLevel::kDeletes) {
+        return Rejected("database not found: " + command.database);
+      }
+      if (command.replicas != 0) {
+        if (Outcome room = CheckRoomInAdvance(draft, command.database); !room.ok()) return room;
+      }
+    }
     DatabaseHomes entry = rules.EntryOf(command.database);
     set(entry);
     rules.Put(std::move(entry));

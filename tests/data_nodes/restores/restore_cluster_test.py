@@ -32,7 +32,8 @@ def identity(cluster):
                                                  for policy in entry["RetentionPolicies"]]}
                  for entry in state["Databases"]]
     access = [sorted(cluster.must(kind, "list").splitlines()) for kind in ("user", "role")]
-    return databases, sorted(state["Users"], key=lambda user: user["Name"]), access, rules(cluster)
+    minimums = cluster.must("min-replicas")
+    return databases, sorted(state["Users"], key=lambda user: user["Name"]), access, rules(cluster), minimums
 
 
 def subscriptions(cluster):
@@ -58,7 +59,7 @@ def stopped_at(cluster, number, moment, *words):
         def do_POST(self):
             body = self.rfile.read(int(self.headers["Content-Length"]))
             is_hold = self.path == "/restores" and body.endswith(harness.wire.vi(1, 1071))
-            counts = not is_hold and self.path != "/placement"
+            counts = not is_hold and self.path not in ("/placement", "/min-replicas")
             posts.extend([self.path] * counts)
             self.forward(body, counts and len(posts) == number)
 
@@ -102,6 +103,7 @@ class Rebuild(unittest.TestCase):
         for name in ("db", "wide"):
             node.write(name, kit.telegraf_lines(days=3), consistency="all")
         old.create_database("empty")
+        old.must("min-replicas", "3")
         node.query('CREATE CONTINUOUS QUERY cq ON empty BEGIN SELECT count(v) INTO cq FROM m GROUP BY time(1h) END')
         old.write_command("CreateSubscription", Name="feed", Database="db", RetentionPolicy="rp", Mode="ALL",
                           Destinations=[f"http://feeder:hunter2@{subscriber}"])
@@ -134,9 +136,9 @@ class Rebuild(unittest.TestCase):
 
     def assert_rebuilt(self, cluster):
         self.assertEqual(identity(cluster), identity(self.old))
-        for name in ("db", "wide"):
+        for name, copies in (("db", min(3, len(cluster.data))), ("wide", 1)):
             self.assertEqual(kit.values_of(cluster, name), kit.values_of(self.old, name))
-            self.assertEqual({len(owners) for owners in cluster.shards(name).values()}, {2})
+            self.assertEqual({len(owners) for owners in cluster.shards(name).values()}, {copies})
         self.assertEqual((is_split(cluster, "db"), kit.open_restores(cluster)), (False, []))
 
     def test_the_new_cluster_equals_the_old_one(self):
@@ -145,6 +147,7 @@ class Rebuild(unittest.TestCase):
         before = identity(new)
         plan = new.must("restore", "-cluster", "-dry-run", self.directory)
         for line in ("set the cluster's placement rule to together", "placement rule of database wide to spread",
+                     "the cluster's minimum of replicas to 3", "minimum of replicas of database wide to 1",
                      "replace the password and rights of the existing user ann", "add user bob",
                      "of the existing role writers", "create subscription feed of db.rp, which sends writes to http"):
             self.assertIn(line, plan)
