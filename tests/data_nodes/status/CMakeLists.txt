@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_scenario(advice_test TIMEOUT 400 FAKE all REAL real)
+almanac_scenario(everyday_advice_test TIMEOUT 400 REAL real)
 almanac_scenario(busy_shards_test TIMEOUT 600 FAKE all REAL release)
 almanac_scenario(vanished_server_test TIMEOUT 600 REAL release)
 almanac_scenario(conditions_test TIMEOUT 900 FAKE all REAL release)
