@@ -36,6 +36,12 @@ almanac_package_test(compose_test compose_test.py TIER release TIMEOUT 1500 LABE
 
 almanac_test_row(balancer_test TIER release TIMEOUT 900 MAY_SKIP LABELS client turn:3
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/balancer_test.py)
+set(trial_programs --bin $<TARGET_FILE_DIR:influxd-meta> --programs $<TARGET_FILE:influxd-meta> $<TARGET_FILE:influxd-ctl>
+                   $<TARGET_FILE:influxd-gateway> $<TARGET_FILE:almanac-fake-data-node>)
+almanac_test_row(trial_repair_test TIER slow TIMEOUT 180 LABELS cluster
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/trial_test.py -k orphaned ${trial_programs})
+almanac_test_row(real_nodes_trial_delete_test TIER release TIMEOUT 180 MAY_SKIP LABELS real-nodes
+  COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/trial_test.py -k time_range ${trial_programs})
 almanac_test_row(repair_script_test TIER quick TIMEOUT 120 LABELS unit
   COMMAND ${ALMANAC_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/repair_test.py)
 almanac_test_row(index_script_test TIER quick TIMEOUT 60 LABELS unit

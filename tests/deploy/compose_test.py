@@ -178,6 +178,8 @@ class NewProject(Project):
             self.wait_served_by(*NODES)
             self.assertEqual(self.index_types(), [{"tsi1"}, {"tsi1"}])
             self.assert_clients_pass_the_gateways()
+            owners = [kit.Client(self.address(node) + ":8086", "admin", PASSWORD) for node in NODES]
+            kit.assert_gateways_delete(self, self.first, owners, self.tool)
             details = {service: self.inspect(service) for service in (*SERVERS, *NODES, "setup", "balancer")}
             published = {(service, each["HostIp"], each["HostPort"]) for service, found in details.items()
                          for bound in (found["HostConfig"]["PortBindings"] or {}).values() for each in bound or []}

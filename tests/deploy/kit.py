@@ -104,6 +104,20 @@ class Client:
         return series[0]["values"][0][1] if series else 0
 
 
+def assert_gateways_delete(case, client, owners, ctl):
+    """Deletes a time range in the database `db`. `owners` are clients of its nodes, and `ctl` runs the tool.
+
+    A node that ran the statement itself would also delete the points, but the event would not name the measurement.
+    """
+    lines = "\n".join(f"wrong v={n} {n}" for n in range(10))
+    pc.wait_for("the write succeeds", lambda: client.post("/write", lines, db="db", consistency="all")[0] == 204, 60)
+    client.query("DELETE FROM wrong WHERE time >= 3 AND time < 7")
+    for owner in owners:
+        case.assertEqual([value for _, value in owner.query("SELECT v FROM wrong")["series"][0]["values"]],
+                         [0, 1, 2, 7, 8, 9])
+    case.assertRegex(ctl("events"), r"points\.delete.*wrong")
+
+
 def peek(address):
     """The status that the reader gets for another database's series. A node alone responds with 200."""
     reader = Client(address, "reader", READERS_PASSWORD)

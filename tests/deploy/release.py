@@ -105,6 +105,10 @@ class Case(kubernetes.Case):
             self.assertEqual({address: kit.peek(address) for address in addresses}, dict.fromkeys(addresses, 403))
         self.until("status does not warn of gateways", lambda: "no-gateways" not in self.ctl("status", "-o", "json"))
 
+    def assert_gateways_delete(self):
+        self.until("status does not warn of gateways", lambda: "no-gateways" not in self.ctl("status", "-o", "json"))
+        kit.assert_gateways_delete(self, self.client(), [self.client(n) for n in range(self.members()[1])], self.ctl)
+
     def addresses(self):
         """That the data nodes have registered."""
         nodes = json.loads(self.ctl("show", "-o", "json"))["data"]

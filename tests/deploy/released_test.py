@@ -104,6 +104,7 @@ class LastReleased(Case):
         self.assertEqual(self.back_up(), {"db"})
         self.client().add_reader()
         self.assert_clients_pass_the_gateways()
+        self.assert_gateways_delete()
 
         self.cluster.command("helm", "uninstall", "db")
         self.until("the pods are gone", lambda: not self.pod_ids())

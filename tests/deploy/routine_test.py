@@ -159,6 +159,7 @@ class Routine(release.Case):
         assert_repaired()
         self.assertNotIn("FailedPreStopHook", self.kubectl("get", "events"))
         self.assertEqual(json.loads(self.ctl("jobs", "-o", "json"))["jobs"], [], "nothing had to be refilled")
+        self.assert_gateways_delete()
 
     def replace_a_volume(self):
         with self.traffic.step() as step:

@@ -373,6 +373,10 @@ class ClientPort(Cluster):
         self.assertNotIn("leak", seen.result())
         self.assertLessEqual({403, "ConnectionRefusedError"}, seen.result())
 
+    def assert_deletes(self):
+        kit.assert_gateways_delete(self, self.client, [self.client],
+                                   lambda command: self.admin.shell("influxd-ctl " + command))
+
     def reboot(self):
         self.host.attempt("systemctl poweroff")
         self.host.process.wait(120)
@@ -431,6 +435,18 @@ class ClientPort(Cluster):
         self.wait_users_get("leak")
         self.wait_answer("data1", "node")
 
+    def test_a_delete_works_in_directories_that_appear_elsewhere_after_the_gateways_start(self):
+        self.host.shell(f"""
+            systemctl stop influxdb; dpkg --install /packages/almanac-gateway_*.deb
+            sed -Ei 's,/var/lib/influxdb/(data|wal|hh),/srv/node/\\1,' /etc/influxdb/influxdb.conf
+            systemctl start {UNIT}
+            mkdir /srv/node; mount -t tmpfs none /srv/node; mv /var/lib/influxdb/{{data,wal,hh}} /srv/node
+            systemctl start influxdb""")
+        self.wait_users_get(403)
+        self.wait_guarded(True)
+        self.wait_warning(False)
+        self.assert_deletes()
+
     def test_a_gateway_of_the_last_release_is_upgraded_with_its_settings_and_rolled_back(self):
         host = self.host
         (host.root / "released").mkdir()
@@ -451,6 +467,7 @@ class ClientPort(Cluster):
         self.wait_guarded(True)
         self.wait_warning(False)
         self.admin.shell("curl --fail http://data1:8090/metrics")
+        self.assert_deletes()
         host.shell(f"systemctl stop {UNIT}")
         self.assert_closed()
         host.shell(f"dpkg --install /released/almanac-gateway_*.deb; systemctl restart {UNIT} influxdb")
