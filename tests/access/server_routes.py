@@ -75,7 +75,7 @@ def try_changes(findings, server, caller):
 def try_api(findings, server):
     try_described(findings, server, "openapi.yaml", {
         "index": 0, "name": "continuous_querier", "nodeid": 999999, "database": OTHER, "node": server, "start": 1,
-        "command": "truncate-shards&delay=1m"})
+        "command": "truncate-shards&delay=1m", "request": 1})
     for caller in USERS:
         try_changes(findings, server, caller)
 
