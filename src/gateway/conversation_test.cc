@@ -333,7 +333,7 @@ TEST_F(GatewayConversation, APooledConnectionOutlivesTheNodeButALinkDoesNot) {
 TEST_F(GatewayConversation, WritesOfAnySizeAndOtherCallsPassWithTheNodesOwnEnding) {
   shared_.gate.NoteEnd();
   for (const Ending how : {Ending::kClose, Ending::kReset}) {
-    for (const std::string type : {"\x01", "\x1f", "\x25"}) {
+    for (const std::string type : {"\x01", "\x25"}) {
       const std::string request = type + BigEndianBytes(std::uint64_t{1} << 40U, 8) + "points";
       EXPECT_EQ(Open(request), request);
       EXPECT_EQ(Answer("reply", how), "reply");

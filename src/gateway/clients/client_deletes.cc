@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/os/socket.h"
 #include "gateway/clients/client_call.h"
 #include "gateway/clients/leader_call.h"
 #include "http/json_fields.h"
@@ -90,7 +91,8 @@ Async<std::optional<ClientCall::Served>> ClientCall::RunDeletes() {
       error.reset();
       if (step.parsed) {
         const DeleteRequest request{request_.database, step.parsed->Text(),
-                                    port_.config.http_auth ? request_.user : "", record_.client};
+                                    port_.config.http_auth ? request_.user : "",
+                                    ParseHostPort(record_.client).value_or(HostPort()).host};
         error = co_await AskLeaderToDelete(port_, strand_, request);
       }
       if (!error) error = co_await RunOnOwnNode(std::string(step.text));

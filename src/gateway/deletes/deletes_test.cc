@@ -212,7 +212,7 @@ TEST_F(BarredTraffic, AnotherNodesDeleteIsReportedAtItsStartAndItsEnd) {
   for (const auto& [statement, database, reported] :
        {std::tuple<std::string, std::string, std::string>("DROP MEASUREMENT m", "db", "db"),
         {R"(DROP DATABASE "a \"b")", "", "a \"b"},
-        {std::string(2 << 20, 'x'), "db", ""}}) {
+        {"DROP MEASUREMENT m", std::string(256, 'x'), ""}}) {
     auto conversation = Send(dn::EncodeRequest(dn::StatementRequest{statement, database}));
     EXPECT_EQ(std::exchange(shared_.unordered_deletes, {}), std::set{reported});
     conversation.reset();

@@ -70,25 +70,25 @@ Result<std::map<ShardId, std::string>> FindQueuedShards(FileSystem& files,
 }
 
 Result<std::set<std::string>> FindSendingSockets(const std::vector<std::uint32_t>& ports) {
-  constexpr std::string_view kEstablished = "01";
-  constexpr std::string_view kOpening = "02";
+  // The state is the only column of two digits with a leading zero. The unsent bytes follow it.
+  constexpr std::string_view kEstablished = " 01 ";
+  constexpr std::string_view kIdle = " 01 00000000:";
+  constexpr std::string_view kOpening = " 02 ";
   std::set<std::string> sockets;
   for (const std::string path : {"/proc/self/net/tcp", "/proc/self/net/tcp6"}) {
     std::ifstream table(path);
     if (!table && !path.ends_with('6')) return Fail(ErrorCode::kDenied, "cannot read " + path);
     for (std::string line; std::getline(table, line);) {
+      if (!line.contains(kOpening) && (!line.contains(kEstablished) || line.contains(kIdle)))
+        continue;
       std::string slot;
       std::string local;
       std::string remote;
-      std::string state;
-      std::string queues;
-      std::istringstream(line) >> slot >> local >> remote >> state >> queues;
+      std::istringstream(line) >> slot >> local >> remote;
       std::uint32_t port = 0;
       std::from_chars(remote.data() + (remote.find(':') + 1), remote.data() + remote.size(), port,
                       16);
-      const bool is_sending =
-          state == kOpening || (state == kEstablished && !queues.starts_with("00000000"));
-      if (is_sending && std::ranges::contains(ports, port)) sockets.insert(local + remote);
+      if (std::ranges::contains(ports, port)) sockets.insert(local + remote);
     }
   }
   return sockets;

@@ -65,7 +65,8 @@ std::string WhyNotAllOwners(const fitness::Judge& judge, const std::vector<Shard
   return "";
 }
 
-std::string FindObstacle(const fitness::Judge& judge, const std::vector<ShardId>& shards) {
+std::string FindObstacle(const fitness::Judge& judge, const std::vector<ShardId>& shards,
+                         std::int64_t last) {
   const model::Cluster& cluster = judge.cluster();
   if (std::string why = WhyNotAllOwners(judge, shards); !why.empty()) return why;
   for (const model::Node& member : cluster.public_state().data_nodes->nodes) {
@@ -85,12 +86,13 @@ std::string FindObstacle(const fitness::Judge& judge, const std::vector<ShardId>
         "job {0} works on shard {1}; wait for it, or run `influxd-ctl jobs cancel {0}`", job,
         shard.value());
   }
+  // Afterwards, the fill would have to leave out the points of the statement's range.
   for (const model::CopyGap& gap : model::GapsOf(cluster).copies) {
-    if (gap.is_last_minute() && std::ranges::binary_search(shards, gap.shard) &&
+    if (gap.is_last_minute() && gap.since <= last &&
+        std::ranges::binary_search(shards, gap.shard) &&
         Duration(judge.now().unix_nanos - gap.until) < kLastMinutePatience) {
-      return std::format(
-          "the leader is filling shard {} after a node's stop; repeat the statement later",
-          gap.shard.value());
+      return std::format("the leader has yet to fill shard {}; repeat the statement later",
+                         gap.shard.value());
     }
   }
   return "";

@@ -27,9 +27,9 @@ namespace almanac::supervisor::deletes {
 /// Why not every owner of the shards can run a delete, and what ends that; empty if all can.
 [[nodiscard]] std::string WhyNotAllOwners(const fitness::Judge& judge,
                                           const std::vector<ShardId>& shards);
-/// The same for all that a delete must wait for, as far as the leader knows it.
+/// The same for all that a delete up to the time `last` must wait for, as far as the leader knows.
 [[nodiscard]] std::string FindObstacle(const fitness::Judge& judge,
-                                       const std::vector<ShardId>& shards);
+                                       const std::vector<ShardId>& shards, std::int64_t last);
 
 /// The order that opens the node's session, without its id. A shard that the metadata lacks has
 /// no policy in it.

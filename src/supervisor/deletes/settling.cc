@@ -72,9 +72,9 @@ Filled FillShard(const DeleteEnvironment& env, store::LeaderTerm& term, std::uin
   if (!report || !claim.WhyStop().empty()) return Filled::kWaits;
   const fitness::Judge judge(fitness::Evidence{*report, *cluster, env.gaps.clock.WallNow()});
   const std::int64_t first = FirstFilled(*cluster, *statement, shard);
-  // A fill reads only the files that were written after its earliest time.
+  // With a later start, a fill would skip the files that were written before that time.
   const copies::FillRange range{
-      .since = std::min(first, statement->at - Duration(std::chrono::days(1)).count()),
+      .since = model::kMinTime,
       .until = statement->last,
       .announce = [&](std::int64_t, std::int64_t) { return claim.WhyStop(); },
       .takes =
@@ -114,7 +114,7 @@ Filled FillShard(const DeleteEnvironment& env, store::LeaderTerm& term, std::uin
 void ReviewRecord(const DeleteEnvironment& env, store::LeaderTerm& term) {
   const auto report = env.gaps.ReportOf(term);
   const auto cluster = env.gaps.store.cluster();
-  if (cluster->feature_level() < model::NoteDeletes::kLevel) return;
+  if (cluster->feature_level() < model::FeatureLevel::kDeletes) return;
   const model::Gaps& record = model::GapsOf(*cluster);
   model::NoteDeletes changes;
   // A statement has its database's turn for as long as this leader drives it.

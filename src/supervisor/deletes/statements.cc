@@ -124,7 +124,8 @@ class StatementRun {
 
   DeleteOutcome Admit() {
     const fitness::Judge judge(fitness::Evidence{report_, *cluster_, env_.gaps.clock.WallNow()});
-    if (std::string why = shards_.empty() ? "" : FindObstacle(judge, shards_); !why.empty())
+    if (std::string why = shards_.empty() ? "" : FindObstacle(judge, shards_, statement_.last);
+        !why.empty())
       return {OutcomeKind::kObstacle, std::move(why)};
     if (const model::RecordedDelete* other = model::GapsOf(*cluster_).FindUnfinished(database_)) {
       if (other->stage == model::DeleteStage::kRunning)

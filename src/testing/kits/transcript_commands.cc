@@ -335,7 +335,7 @@ void Read(Line& l, BeginDelete& c) {
   for (const std::string& id : l.Texts("shard")) c.statement.shards.emplace_back(ParseNumber(id));
 }
 void Read(Line& l, DropEverywhere& c) {
-  c = {l.Number("id"), l.Text("db"), l.MaybeText("rp").value_or(""),
+  c = {l.Number("id"), l.Text("db"), l.MaybeText("policy").value_or(""),
        ShardId(l.NumberOr("shard", 0))};
 }
 /// The id is a delete's with stage=, and otherwise a drop's.
