@@ -101,6 +101,7 @@ struct ShardCounters {
   std::string policy{};
   /// Part of `log_bytes`: the log that it found when it opened, or the last segment that it closed.
   std::uint64_t old_log_bytes = 0;
+  std::uint64_t rejected = 0;  ///< Points that had a field of another type, or exceeded a limit.
 };
 
 /// The counters start when the node starts, or leaves a cluster.

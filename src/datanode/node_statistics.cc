@@ -59,6 +59,7 @@ void ReadShardCounters(std::string_view name, const Statistic& entry, ShardCount
     shard.engine_errors = entry.Value("writeReqErr");
     shard.fields_created = entry.Value("fieldsCreate");
     shard.points = entry.Value("writePointsOk");
+    shard.rejected = entry.Value("writePointsDropped");
     shard.indexed_series = entry.Value("seriesCreate");
     shard.is_index_shared = entry.Tag("indexType") == "inmem";
     shard.database = entry.Tag("database");

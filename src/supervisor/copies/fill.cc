@@ -53,6 +53,10 @@ class GapFill {
     report_.written = writer_.written();
     report_.outcome = filled ? Outcome::kDone : filled.error().outcome;
     if (!filled) report_.reason = filled.error().reason;
+    if (filled && has_skipped_field_ && (pass_ == FillPass::kWrite || report_.missing == 0)) {
+      report_.outcome = Outcome::kRefused;
+      report_.reason = "it has left out a field that has two types";
+    }
     return report_;
   }
 
@@ -189,6 +193,7 @@ class GapFill {
       if (!is_lacking(value)) continue;
       if (!copies_.destination.is_absent() &&
           types_.IsConflicting(batch.NameOf(value), Side::kSource)) {
+        has_skipped_field_ = true;
         continue;
       }
       due.emplace_hint(due.end(), &value, Newer{value.bits, std::string(batch.TextOf(value))});
@@ -264,6 +269,7 @@ class GapFill {
   ValueWriter writer_;
   JoinPosition position_;  ///< The start of the last batch.
   MergeReport report_;
+  bool has_skipped_field_ = false;
 };
 
 }  // namespace

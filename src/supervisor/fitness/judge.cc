@@ -384,10 +384,7 @@ void Judge::AddDoubts(JudgedShard* judged) const {
       copy.conditions = copy.conditions.With(ConditionsOf(doubt.cause, is_omitted));
       copy.is_damaged = copy.is_damaged || doubt.cause >= model::DoubtCause::kUnopened;
     }
-    if (filling_.contains({shard, copy.id()})) {
-      copy.conditions.Set(kFilling);
-      copy.is_damaged = true;
-    }
+    copy.conditions.Set(kFilling, filling_.contains({shard, copy.id()}));
     if (copy.conditions.Has(kMissing)) copy.conditions.Set(kUnconfirmed, false);
     if (judged->copies.size() == 1) copy.conditions.Set(kWritesMissed, false);
     // If all owners are alike, each must be able to stop for the restart that ends the condition.

@@ -10,6 +10,7 @@
 
 #include "base/numbers.h"
 #include "model/conditions/doubts.h"
+#include "model/conditions/observations.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
 #include "supervisor/losses/copy_review.h"
@@ -67,8 +68,8 @@ bool StillApplies(const model::Cluster& cluster, const CopyGap& gap) {
       !shard.owners->Contains(gap.target)) {
     return false;
   }
-  return gap.is_last_minute() ? EarliestFilled(cluster, gap) <= gap.until
-                              : NewestDoubt(cluster, gap.shard, gap.target).has_value();
+  return gap.is_last_minute() || NewestDoubt(cluster, gap.shard, gap.target) ||
+         TakesAnyAge(cluster, gap);
 }
 
 /// A node acknowledges a write as soon as one owner has stored it, so either side can lack it.
@@ -79,6 +80,24 @@ std::array<CopyGap, 2> LastMinutesOf(const UnplannedStop& stop, ShardId shard, N
   CopyGap unstored{shard, other, stop.node, stop.time.until, since};
   unstored.has_target_stopped = true;
   return {unsent, unstored};
+}
+
+/// Empty while an earlier fill of the copy has not ended, because that may take only a range.
+std::vector<CopyGap> GapsOfFinding(const model::Cluster& cluster, const model::NoteGaps& changes,
+                                   ShardId id, NodeId target, UnixNanos now) {
+  std::vector<CopyGap> gaps;
+  const model::ShardView shard = model::FindShard(cluster, id);
+  if (!shard || std::ranges::contains(changes.copies, id, &CopyGap::shard)) return gaps;
+  for (const model::ShardOwner& owner : *shard.owners) {
+    CopyGap gap{id, owner.node_id, target, 0, now};
+    if (gap.source == target || !TakesAnyAge(cluster, gap) || !StillApplies(cluster, gap)) continue;
+    if (const CopyGap* known = model::GapsOf(cluster).Find(gap)) {
+      if (known->stage != CopyGapStage::kFilled) return {};
+      gap.doubt = known->doubt;
+    }
+    gaps.push_back(gap);
+  }
+  return gaps;
 }
 
 }  // namespace
@@ -152,17 +171,71 @@ void AddLastMinutes(const model::Cluster& cluster, const CensusReport& report,
       for (const model::ShardOwner& owner : *shard.owners) {
         if (owner.node_id == stop.node) continue;
         for (const CopyGap& gap : LastMinutesOf(stop, id, owner.node_id)) {
-          if (StillApplies(cluster, gap) && shard.group->end_time > EarliestFilled(cluster, gap))
-            changes->copies.push_back(gap);
+          if (StillApplies(cluster, gap)) changes->copies.push_back(gap);
         }
       }
     }
   }
 }
 
+void AddFindings(const model::Cluster& cluster, UnixNanos now, FilledFindings* filled,
+                 model::NoteGaps* changes) {
+  const FilledFindings earlier = std::exchange(*filled, {});
+  model::ObservationsOf(cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
+    for (const model::IncompleteCopy& copy : of.incomplete) {
+      const std::pair key(id, copy.node);
+      if (!earlier.contains(key) || earlier.at(key) != copy.missing) {
+        const std::vector<CopyGap> gaps = GapsOfFinding(cluster, *changes, id, copy.node, now);
+        if (gaps.empty()) continue;
+        changes->copies.append_range(gaps);
+      }
+      filled->emplace(key, copy.missing);
+    }
+  });
+}
+
+bool TakesAnyAge(const model::Cluster& cluster, const CopyGap& gap) {
+  const model::Observations& observed = model::ObservationsOf(cluster);
+  const model::ShardVerdict* verdict = observed.verdicts.Find(gap.shard);
+  const model::ShardView shard = model::FindShard(cluster, gap.shard);
+  // A copy that has lost files needs an operator, who may be able to put them back.
+  const auto concerns_files = [](const model::Doubt& doubt) {
+    return doubt.cause >= model::DoubtCause::kVanished;
+  };
+  return !gap.is_last_minute() && verdict != nullptr && shard &&
+         std::ranges::contains(verdict->incomplete, gap.target, &model::IncompleteCopy::node) &&
+         model::GapsOf(cluster).HasOnlyRecordedDeletes(shard.database->name, gap.shard) &&
+         std::ranges::none_of(model::StateOfCopy(observed.copies, gap.shard, gap.target).doubts,
+                              concerns_files);
+}
+
+std::optional<model::NoteCopies> DoubtTarget(const model::Cluster& cluster, const CopyGap& gap,
+                                             UnixNanos now) {
+  if (NewestDoubt(cluster, gap.shard, gap.target)) return std::nullopt;
+  const model::Doubt doubt{.cause = model::DoubtCause::kMissedWrites,
+                           .seen_at = now,
+                           .last_job = model::JobsOf(cluster).last_id};
+  const LogIndex reset_in =
+      model::StateOfCopy(model::ObservationsOf(cluster).copies, gap.shard, gap.target).reset_in;
+  return model::NoteCopies{.changes = {{gap.shard, gap.target, reset_in, std::nullopt, {doubt}}}};
+}
+
+UnixNanos KnownSince(const model::Cluster& cluster, const CopyGap& gap) {
+  if (gap.is_last_minute()) return gap.until;
+  const std::optional<model::Doubt> doubt = NewestDoubt(cluster, gap.shard, gap.target);
+  const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(gap.shard);
+  return doubt ? doubt->seen_at : verdict != nullptr ? verdict->compared_at : gap.since;
+}
+
+UnixNanos LastUnrecordedDelete(const model::Cluster& cluster, ShardId shard) {
+  const model::Gaps& record = model::GapsOf(cluster);
+  const std::string& database = model::FindShard(cluster, shard).database->name;
+  return record.HasOnlyRecordedDeletes(database, shard) ? 0 : record.UndeletedSince(database);
+}
+
 UnixNanos EarliestFilled(const model::Cluster& cluster, const CopyGap& gap) {
   const model::Gaps& record = model::GapsOf(cluster);
-  UnixNanos last = record.UndeletedSince(model::FindShard(cluster, gap.shard).database->name);
+  UnixNanos last = LastUnrecordedDelete(cluster, gap.shard);
   for (const model::Separation& each : record.TimesOf(gap.source).separations) {
     if (each.other == gap.target && !gap.has_source_stopped()) last = std::max(last, each.time);
   }
@@ -196,9 +269,11 @@ std::string WhyNotFill(const fitness::Judge& judge, const CopyGap& gap) {
 
 void EndFill(const model::Cluster& cluster, CopyGap gap, CopyGapStage stage,
              std::optional<Range> written, UnixNanos now, model::NoteGaps* changes) {
-  if (!written && gap.stage == CopyGapStage::kWriting)
-    written = {gap.since, gap.is_last_minute() ? gap.until + 1 : now};
   const model::ShardView shard = model::FindShard(cluster, gap.shard);
+  if (!written && shard && gap.stage == CopyGapStage::kWriting) {
+    written = {gap.since,
+               std::min(gap.is_last_minute() ? gap.until + 1 : now, shard.group->end_time)};
+  }
   if (written && !written->empty() && shard && !model::GapsOf(cluster).queries.empty()) {
     changes->results.push_back({0, shard.database->name, "", written->from, written->until,
                                 model::ResultGapStage::kPoints, now});

@@ -4,9 +4,9 @@
 // Which copy gaps (model/conditions/gaps.h) exist, and which points a fill may take.
 //
 // A fill cannot tell a point that the target has missed from one that a DELETE has removed only
-// there. So it takes no point from before the database's last DELETE. No gateway sees a DELETE
-// while the source is away, so it also takes none from before such a time, except in the source's
-// own last minute.
+// there. So it takes no point from before the database's last unrecorded DELETE, or from before the
+// source's last absence, except in the source's own last minute. Points of any age are taken only
+// if verification has found the copy incomplete, and the record has all deletes of the shard.
 //
 // Layer: supervisor/gaps. Pure.
 #pragma once
@@ -29,10 +29,25 @@ void UpdateSightings(const CensusReport& report, QueueSightings* sightings);
 /// Adds the gaps of new doubts, and the end of those that no longer apply.
 void ReviewCopyGaps(const model::Cluster& cluster, const CensusReport& report,
                     const QueueSightings& queues, model::NoteGaps* changes);
+/// The number of missing values in each finding that has had its fill, by shard and target.
+using FilledFindings = std::map<std::pair<ShardId, NodeId>, std::uint64_t>;
+/// Opens the gaps of each incomplete copy that may get points of any age, once for each finding.
+void AddFindings(const model::Cluster& cluster, UnixNanos now, FilledFindings* filled,
+                 model::NoteGaps* changes);
 void AddLastMinutes(const model::Cluster& cluster, const CensusReport& report,
                     const UnplannedStop& stop, model::NoteGaps* changes);
 
-/// No point before this time may be filled in. The shard must exist.
+/// Whether the fill takes points of any age, because its target has been found incomplete.
+[[nodiscard]] bool TakesAnyAge(const model::Cluster& cluster, const model::CopyGap& gap);
+/// The command that has the target compared, unless the target has such a doubt already.
+[[nodiscard]] std::optional<model::NoteCopies> DoubtTarget(const model::Cluster& cluster,
+                                                           const model::CopyGap& gap,
+                                                           UnixNanos now);
+/// When the leader learnt of the gap.
+[[nodiscard]] UnixNanos KnownSince(const model::Cluster& cluster, const model::CopyGap& gap);
+/// When an unrecorded delete may last have touched the shard, which must exist; 0 if never.
+[[nodiscard]] UnixNanos LastUnrecordedDelete(const model::Cluster& cluster, ShardId shard);
+/// Unless TakesAnyAge(), no point before this time may be filled in. The shard must exist.
 [[nodiscard]] UnixNanos EarliestFilled(const model::Cluster& cluster, const model::CopyGap& gap);
 /// What the gap's fill waits for; empty if it can run.
 [[nodiscard]] std::string WhyNotFill(const fitness::Judge& judge, const model::CopyGap& gap);

@@ -55,8 +55,10 @@ class Fill {
   /// Returns whether the gap is done with.
   bool Run() {
     const UnixNanos earliest = EarliestFilled(judge_.cluster(), gap_);
-    copies::FillRange range{std::max(gap_.since, earliest),
-                            gap_.is_last_minute() ? gap_.until : env_.now()};
+    copies::FillRange range{
+        TakesAnyAge(judge_.cluster(), gap_) ? model::kMinTime : std::max(gap_.since, earliest),
+        gap_.is_last_minute() ? gap_.until : env_.now()};
+    has_left_out_ = LastUnrecordedDelete(judge_.cluster(), gap_.shard) >= gap_.since;
     if (gap_.has_source_stopped()) range.earliest = earliest;
     range.announce = std::bind_front(&Fill::Announce, this);
     range.takes = std::bind_front(&Fill::Takes, this);
@@ -78,6 +80,7 @@ class Fill {
           "A fill has ended early",
           {{"shard", gap_.shard.value()}, {"node", pair.destination}, {"reason", report.reason}});
     }
+    if (is_done && (has_left_out_ || report.outcome != kDone) && !Doubt()) return false;
     return Finish(pair, is_done, report.written) && is_done;
   }
 
@@ -98,14 +101,22 @@ class Fill {
     return claim_.WhyStop();
   }
 
+  /// Has the target of a last minute compared. Any other gap has a doubt or a finding already.
+  [[nodiscard]] bool Doubt() const {
+    const auto command = DoubtTarget(*env_.store.cluster(), gap_, env_.now());
+    return !gap_.is_last_minute() || !command || env_.store.Execute(*command).has_value();
+  }
+
   // A node can forget a delete, as after an I/O error.
-  [[nodiscard]] bool Takes(std::string_view measurement, UnixNanos time) const {
+  [[nodiscard]] bool Takes(std::string_view measurement, UnixNanos time) {
     const auto may_have_named = [&](const model::RecordedDelete& each) {
       return each.first <= time && time <= std::min(each.last, each.at) &&
              each.database == shard_.database->name && gap_.shard <= each.last_shard &&
              (each.measurements.empty() || std::ranges::contains(each.measurements, measurement));
     };
-    return std::ranges::none_of(model::GapsOf(judge_.cluster()).deletes, may_have_named);
+    if (std::ranges::none_of(model::GapsOf(judge_.cluster()).deletes, may_have_named)) return true;
+    has_left_out_ = true;
+    return false;
   }
 
   std::string Announce(UnixNanos first, UnixNanos last) {
@@ -150,6 +161,7 @@ class Fill {
   const model::ShardView shard_;
   const RepairClaim claim_;
   Range written_{model::kMaxTime, model::kMinTime};
+  bool has_left_out_ = false;  ///< A delete has barred points that the target may lack.
 };
 
 }  // namespace
@@ -175,7 +187,11 @@ void FillGaps(const GapEnvironment& env, store::LeaderTerm& term) {
     FillPauses::Pause& pause = pauses->by_gap[KeyOf(each)];
     if (gap == nullptr || gap->stage == CopyGapStage::kFilled || env.clock.Now() < pause.until)
       continue;
-    if (env.fills && WhyDeletesAreUnseen(*cluster).empty() && WhyNotFill(*judge, *gap).empty()) {
+    if (!env.fills) {
+      model::NoteGaps changes;
+      EndFill(*cluster, *gap, CopyGapStage::kFilled, std::nullopt, env.now(), &changes);
+      if (!env.Commit(std::move(changes))) return;
+    } else if (WhyDeletesAreUnseen(*cluster).empty() && WhyNotFill(*judge, *gap).empty()) {
       Fill fill(env, term, *judge, *gap);
       if (!fill.may_begin()) continue;
       const bool is_done = fill.Run();

@@ -10,6 +10,7 @@
 #include "model/conditions/maintenance.h"
 #include "model/lease.h"
 #include "supervisor/gaps/copy_gaps.h"
+#include "supervisor/gaps/rejections.h"
 #include "supervisor/gaps/result_bars.h"
 #include "supervisor/gaps/run_watch.h"
 #include "supervisor/gaps/sources.h"
@@ -46,6 +47,8 @@ bool MayBeHandingOver(const fitness::Judge& judge, const model::Lease& lease) {
 struct Recorder::TermState {
   Digest databases{};  ///< Those whose queries are recorded.
   QueueSightings queues{};
+  FilledFindings findings{};
+  RejectionWatch rejections{};
   /// No run that began before this time has failed without a record.
   std::map<NodeId, UnixNanos> runs_known_until{};
   std::map<std::string, UnixNanos> exposed_until{};
@@ -159,11 +162,17 @@ void Recorder::Update(store::LeaderTerm* term) {
     if (!database.empty() || model::GapsOf(*cluster).DeletedAt("") != 0)
       changes.deletions.push_back({database, time});
   }
-  for (const UnplannedStop& stop : review.stops) {
-    if (env_.fills && WhyDeletesAreUnseen(*cluster).empty())
+  if (env_.fills && WhyDeletesAreUnseen(*cluster).empty()) {
+    for (const UnplannedStop& stop : review.stops)
       AddLastMinutes(*cluster, *report, stop, &changes);
+    state.rejections.AddGaps(*cluster, *report, env_.now(), &changes);
   }
   ReviewCopyGaps(*cluster, *report, state.queues, &changes);
+  if (env_.fills && report->shards->incomplete > 0) {
+    AddFindings(*cluster, env_.now(), &state.findings, &changes);
+  } else {
+    state.findings.clear();
+  }
   AddQueries(*cluster, state, &changes);
   AddFailedRuns(*cluster, *report, *term->Keep<FailedRuns>(), state, &changes);
   AddExposure(*cluster, *report, review.shaken, state, &changes);

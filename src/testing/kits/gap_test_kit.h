@@ -18,10 +18,12 @@ namespace almanac::supervisor::gaps {
 
 /// Nodes 1 and 2 own shard 1, which is in db.rp and has the whole week around `now`.
 struct GapState {
-  explicit GapState(unsigned nodes) {
+  /// With `sees_deletes`, the record has had every delete since before the shard's creation.
+  explicit GapState(unsigned nodes, bool sees_deletes = false) {
     for (unsigned id = 1; id <= nodes; ++id) {
       Apply(model::CreateDataNode{"d" + std::to_string(id) + ":8086",
                                   "d" + std::to_string(id) + ":8088"});
+      if (sees_deletes) Apply(model::NoteDeletes{.ports = {{NodeId(id), true}}});
       if (id != 2) continue;
       Apply(model::CreateDatabase{"db", std::nullopt});
       Apply(model::CreateRetentionPolicy{"db", {"rp", 0, 7 * kDay, 2}, true});

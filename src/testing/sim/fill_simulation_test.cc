@@ -52,8 +52,10 @@ struct PastDelete {
 
 class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
  public:
-  FillWorld(std::uint64_t seed, Counts& counts)
-      : GapState(2 + seed % 2), random_(seed), counts_(counts) {
+  /// With `verifies`, the shard is new, no delete gets past the gateways, owners lose old points
+  /// without a sign, and the leader compares the owners.
+  FillWorld(std::uint64_t seed, bool verifies, Counts& counts)
+      : GapState(2 + seed % 2, verifies), random_(seed), counts_(counts), verifies_(verifies) {
     for (unsigned id = 1; id <= 2 + seed % 2; ++id) {
       hosts_.push_back({.id = NodeId(id), .started = now - kHour, .absence = {NodeId(id)}});
       StartGateway(hosts_.back());
@@ -72,6 +74,7 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
         if (!host.is_up && (second >= 800 || OneIn(15))) Boot(host);
       }
       if (!term_ && OneIn(3)) term_ = std::make_shared<store::LeaderTerm>(Now());
+      if (verifies_ && term_ && AreAllUp() && second % 20 == 0) Verify();
       Observe();
       if (const auto term = term_) FillGaps(env_, *term);
     }
@@ -105,16 +108,37 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
     Host& host = AnyHost();
     if (has_deletes_ && host.is_up && OneIn(60)) Delete(host);
     if (OneIn(100)) Depose();
+    if (verifies_ && AreAllUp() && OneIn(50)) LoseOldPoint(random_.Below(2));
     // Without deletes, one fault follows the repair of the last, so that no rule may leave a point.
     const bool is_calm = AreAllUp() && now > calm_at_ && term_;
     if (host.is_up && (has_deletes_ || is_calm) && OneIn(40)) Crash(host);
+  }
+
+  void LoseOldPoint(std::size_t owner) {
+    const UnixNanos time = now - static_cast<UnixNanos>(100 + random_.Below(500)) * kSecond;
+    if (hosts_[1 - owner].points.contains(time) && hosts_[owner].points.erase(time) > 0)
+      must_arrive_.emplace(time, owner);
+  }
+
+  void Verify() {
+    model::ShardVerdict verdict{.shard = ShardId(1), .compared_at = now};
+    for (const std::size_t owner : {0U, 1U}) {
+      const auto missing = static_cast<std::uint64_t>(std::ranges::count_if(
+          std::views::keys(hosts_[1 - owner].points),
+          [&](UnixNanos time) { return !hosts_[owner].points.contains(time); }));
+      if (missing > 0) verdict.incomplete.push_back({hosts_[owner].id, missing});
+    }
+    Apply(model::RecordVerdicts{.verdicts = {verdict}});
+    tally_.incomplete = verdict.incomplete.empty() ? 0 : 1;
   }
 
   void Depose() {
     if (term_) std::exchange(term_, nullptr)->End();
   }
 
-  void Delete(Host& asker) { return OneIn(2) ? DeleteThroughLeader() : DeletePastGateways(asker); }
+  void Delete(Host& asker) {
+    return verifies_ || OneIn(2) ? DeleteThroughLeader() : DeletePastGateways(asker);
+  }
 
   /// An owner can forget it, as after an I/O error.
   void DeleteThroughLeader() {
@@ -198,7 +222,7 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
       for (const Host& host : hosts_) noted.absences.push_back(host.absence);
       Apply(noted);
     }
-    CensusReport report{GapState::cluster, {}, std::make_shared<const ShardTally>(), Now()};
+    CensusReport report{GapState::cluster, {}, std::make_shared<const ShardTally>(tally_), Now()};
     CopyReview review;
     for (Host& host : hosts_) {
       report.nodes.push_back(ReportOn(host));
@@ -265,6 +289,8 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
       ++report.written;
     }
     if (report.written > 0) CountFill(target.id);
+    if (range.since == model::kMinTime)
+      ++counts_[report.written > 0 ? "filled findings" : "findings that are left"];
     return report;
   }
 
@@ -285,6 +311,7 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
   Result<store::Executed> Execute(const model::Command& command) override {
     if (!term_) return Fail(ErrorCode::kNotLeader, "deposed");
     Apply(command);
+    if (std::holds_alternative<model::NoteCopies>(command)) ++counts_["barred fills"];
     return store::Executed();
   }
 
@@ -318,6 +345,8 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
 
   SeededRandom random_;
   Counts& counts_;
+  const bool verifies_;
+  ShardTally tally_;
   std::deque<Host> hosts_;
   std::shared_ptr<store::LeaderTerm> term_ =
       std::make_shared<store::LeaderTerm>(Instant(Duration(now)));
@@ -338,12 +367,12 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
   int value_ = 0;
 };
 
-void RunFillSeeds(bool deletes, const std::vector<std::string>& reached) {
+void RunFillSeeds(bool deletes, const std::vector<std::string>& reached, bool verifies = false) {
   Counts counts;
   log::SetSink([](log::Level, std::string_view) {}, log::Level::kWarn);
   for (std::uint64_t seed = 1; seed <= 200 && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
-    FillWorld(seed, counts).Run(deletes);
+    FillWorld(seed, verifies, counts).Run(deletes);
   }
   for (const std::string& name : reached) EXPECT_GT(counts[name], 10) << name;
 }
@@ -352,7 +381,15 @@ TEST(FillSimulation, BringsBackNoDeletedPoint) {
   RunFillSeeds(true,
                {"deletes", "failed deletes", "unseen deletes", "deletes that meet a fill",
                 "ordered deletes", "fills that a delete stops", "fills that an election stops",
-                "unsent writes", "unstored writes", "filled doubts"});
+                "unsent writes", "unstored writes", "filled doubts", "barred fills"});
+}
+
+TEST(FillSimulation, FillsFindingsWithoutThePointsOfADeleteThatAnOwnerHasForgotten) {
+  RunFillSeeds(true, {"ordered deletes", "filled findings", "findings that are left"}, true);
+}
+
+TEST(FillSimulation, DeliversOldPointsThatOnlyVerificationFindsMissing) {
+  RunFillSeeds(false, {"filled findings", "fills that an election stops"}, true);
 }
 
 TEST(FillSimulation, DeliversEveryLostPoint) {

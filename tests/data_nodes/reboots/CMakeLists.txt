@@ -19,6 +19,8 @@ almanac_sample(real_nodes_reboot_test TIER release ENVIRONMENT ALMANAC_DOWNTIME=
 # The fake's continuous queries compute no results.
 almanac_scenario(fills_test TIMEOUT 1200 REAL release)
 almanac_sample(real_nodes_fills_test TIER real ARGS -k lost_queue -k last_write -k failed_to_store)
+almanac_scenario(rejected_lines_test TIMEOUT 900 REAL all)
+almanac_sample(real_nodes_rejected_lines_test TIER real ARGS -k without_a_warning)
 almanac_scenario(recompute_forms_test TIMEOUT 900 REAL release)
 almanac_scenario(recompute_test TIMEOUT 1800 REAL release)
 almanac_sample(real_nodes_recompute_test TIER real ARGS -k days_of -k setting_off)
