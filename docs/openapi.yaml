@@ -1168,6 +1168,20 @@ paths:
                     required: [jobs, self-healing]
                     properties:
                       jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
+                      repairs:
+                        description: The first 20 fills and recomputations, running ones first.
+                        type: array
+                        items:
+                          type: object
+                          required: [kind, state, database, subject, detail]
+                          properties:
+                            kind: {enum: [fill, recomputation]}
+                            state: {enum: [running, pending, waiting]}
+                            database: {type: string}
+                            subject: {type: string}
+                            detail: {type: string, description: "Its progress, or what it waits for."}
+                          additionalProperties: false
+                      repair-count: {type: integer}
                       self-healing: {type: string, description: "What it does, or why it does nothing."}
                     additionalProperties: false
   /jobs/pause:

@@ -26,6 +26,7 @@ import {
  * @typedef {{'move-count': number, 'refusal-count': number, bytes: number, moves: Move[], nodes: Usage[],
  *            refusals: {shard: number, reason: string}[], warnings: string[]}} Plan
  */
+/** @typedef {{kind: string, state: string, database: string, subject: string, detail: string}} Repair */
 
 const TASKS_PER_PAGE = 20;
 /** By the filter's name in the API. */
@@ -61,6 +62,14 @@ export const jobsTable = (jobs) => table(['Job', 'State', 'Progress', 'Started (
   h('span.nowrap', {}, utc(job.created)),
   job.finished ? h('span.muted', {}, `ended ${utc(job.finished)}`) : name(job.waiting),
 ]), 'No jobs. Moves, heals, drains and repairs appear here.');
+
+/** @type {(list: ReturnType<typeof use>) => Child} The fills and recomputations in a reply of `jobs`. */
+export const repairs = (list) => h('div', {}, Boolean(list.data?.['repair-count']) && section('Automatic repairs', list,
+  (/** @type {{repairs: Repair[], 'repair-count': number}} */ { repairs: shown, 'repair-count': total }) => [
+    table(['Kind', 'State', 'Database', 'Subject', 'Detail'], shown.map((each) =>
+      [each.kind, state(each.state), name(each.database), name(each.subject), name(each.detail)]), ''),
+    h('p.muted', {}, total > shown.length && `${count(total - shown.length)} more follow. `, 'The leader carries them out by itself.'),
+  ]));
 
 /** @type {(move: Move) => Child[]} */
 const moveCells = (move) => [
@@ -134,6 +143,7 @@ export const jobs = () => {
     h('p', {}, h('a.button', { href: linkTo('jobs', { plan: (Number(plan) || 0) + 1 }) },
       plan ? 'Preview again' : 'Preview a rebalance'), h('span.muted', {}, ' A preview changes nothing.')),
     h('div', {}, planned ? section('Rebalance preview', planned, preview) : detail),
+    repairs(list),
     (!chosen || others.length > 0) && section(chosen ? 'Other jobs' : 'Jobs', list, () => jobsTable(others)),
   ];
 };

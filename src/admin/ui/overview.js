@@ -6,7 +6,7 @@ import { causeItem } from './advice.js';
 import { faults } from './catalog.js';
 import { use } from './data.js';
 import { h } from './dom.js';
-import { jobsTable } from './jobs.js';
+import { jobsTable, repairs } from './jobs.js';
 import { ago, bytes, count, linkTo, name, section, span, state, table } from './parts.js';
 import { statusReport, useDataNodes, useHealth, useStatus } from './status.js';
 import { rate, workload } from './workload.js';
@@ -118,6 +118,7 @@ export const overview = () => {
     h('div', {}, own.length > 0 && section('This server', health, () => h('ul.reasons', {}, own.map(causeItem)))),
     section('Status', status, (data) => statusReport(data, status.error !== '')),
     h('div', {}, active.length > 0 && section('Active jobs', jobs, () => jobsTable(active))),
+    repairs(jobs),
     section('Data nodes', useDataNodes(), dataTable),
     h('div', {}, status.data && workload(status.data)),
     section('Meta servers', use('meta-nodes'),

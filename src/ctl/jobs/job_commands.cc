@@ -19,6 +19,7 @@
 #include "ctl/jobs/recompute.h"
 #include "ctl/jobs/strays.h"
 #include "ctl/output/progress_report.h"
+#include "ctl/output/table.h"
 #include "ctl/wait.h"
 
 namespace almanac::ctl {
@@ -259,6 +260,22 @@ CommandResult RunEntropy(JobClient& client, const CommandFlags& flags, const Arg
                         "Nothing to do: the shard has only one replica, and no index to check"});
 }
 
+void PrintRepairs(const boost::json::object& reply, std::ostream& out) {
+  const auto repairs = http::JsonObjects(reply, "repairs");
+  if (repairs.empty()) return;
+  out << "Automatic repairs\n==========\n";
+  std::vector<TableRow> rows = {{"Kind", "State", "Database", "Subject", "Detail"}};
+  for (const boost::json::object& repair : repairs) {
+    TableRow& row = rows.emplace_back();
+    for (const char* key : {"kind", "state", "database", "subject", "detail"})
+      row.push_back(http::JsonText(repair, key));
+  }
+  PrintSpaceTable(rows, out);
+  if (const std::uint64_t count = http::JsonNumber(reply, "repair-count"); count > repairs.size())
+    out << "... and " << count - repairs.size() << " more\n";
+  out << "The leader carries them out by itself.\n\n";
+}
+
 CommandResult ListJobs(JobClient& client, const CommandFlags& flags) {
   const auto reply = client.Get("/jobs");
   if (!reply) return std::unexpected(reply.error());
@@ -276,6 +293,7 @@ CommandResult ListJobs(JobClient& client, const CommandFlags& flags) {
     out << "... and " << jobs.size() - shown.size() << " older; -v lists them\n";
   }
   out << "\n";
+  PrintRepairs(*reply, out);
   PrintWrapped("Self-healing (heal-after): " + http::JsonText(*reply, "self-healing"), out);
   return {};
 }

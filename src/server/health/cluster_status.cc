@@ -18,6 +18,7 @@
 #include "server/health/node_reasons.h"
 #include "server/health/notes.h"
 #include "server/health/placement_reasons.h"
+#include "server/health/repairs.h"
 #include "server/health/waiting_nodes.h"
 #include "server/leases/querier_advice.h"
 #include "supervisor/census/census_report.h"
@@ -259,6 +260,7 @@ ClusterStatus AssessCluster(const ClusterFacts& facts) {
   AddUnsafeQueriers(facts, &status);
   if (!health.leader_http.empty()) {
     status.reasons.append_range(GapReasons(facts));
+    AddRepairs(facts, &status);
     AddPlacementReasons(facts, &status);
     AddGatewayReasons(facts, &status);
   }

@@ -13,6 +13,7 @@
 #include "base/text/shell_word.h"
 #include "datanode/copy_signs.h"
 #include "model/conditions/disks.h"
+#include "model/conditions/gaps.h"
 #include "model/conditions/observations.h"
 #include "model/jobs/shard_jobs.h"
 #include "model/lookups.h"
@@ -191,6 +192,21 @@ void AdviseOnMissingReplicas(const supervisor::CensusReport& report, HealthReaso
   }
 }
 
+/// Whether each incomplete copy has a fill that has not ended.
+bool IsEachIncompleteCopyBeingFilled(const supervisor::CensusReport& report) {
+  if (!report.cluster || !WhyDeletesAreUnseen(*report.cluster).empty()) return false;
+  std::set<std::pair<ShardId, NodeId>> filled;
+  for (const model::CopyGap& gap : model::GapsOf(*report.cluster).copies) {
+    if (gap.stage != model::CopyGapStage::kFilled) filled.emplace(gap.shard, gap.target);
+  }
+  return !filled.empty() &&
+         std::ranges::all_of(report.shards->faults, [&](const supervisor::ShardFault& fault) {
+           return std::ranges::all_of(fault.standing.incomplete, [&](NodeId node) {
+             return filled.contains({fault.shard, node});
+           });
+         });
+}
+
 /// Null unless nodes that count as down may be running.
 const char* FirstStepForRunningNodes(const supervisor::CensusReport& report) {
   if (!DownNodesText(report, true).empty())
@@ -328,6 +344,10 @@ std::vector<HealthReason> ShardReasons(const supervisor::CensusReport& report) {
       "if a DELETE or DROP has failed, repeat it while all nodes run, because a merge brings back "
       "the points that one replica has missed deleting; otherwise merge the replicas",
       "influxd-ctl heal");
+  if (tally.incomplete > 0 && IsEachIncompleteCopyBeingFilled(report)) {
+    reasons.back().advice = "wait, because the leader fills those replicas by itself";
+    reasons.back().commands.back() = "influxd-ctl jobs";
+  }
   add(tally.unindexed, "index-incomplete",
       "a replica whose index lacks series, so queries miss them",
       "repair the index; that changes no value", "influxd-ctl heal");

@@ -33,9 +33,11 @@ SAME_REMEDY = {
     "data-node-writes-missed": "data-node-log-lost",  # Wait for verification, or heal.
     "delete-running": "data-node-hung",  # Restart the node.
     "copy-without-files": "data-node-hung",
+    "fill-overdue": "data-node-down",  # Remove the cause that it names.
 }
 #: The reasons and notes that end by themselves, and for which `status` advises no change.
-PASSING = "data-node-catching-up data-node-refilling refill-waits copy-joining show-waits shards-restored"
+PASSING = ("data-node-catching-up data-node-refilling refill-waits copy-joining show-waits shards-restored "
+           "delete-unsettled repair-running repair-waits")
 
 
 def first_cells(page, heading):

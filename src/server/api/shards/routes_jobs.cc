@@ -11,6 +11,7 @@
 #include "server/api/routes.h"
 #include "server/api/shards/job_parameters.h"
 #include "server/api/shards/jobs_json.h"
+#include "server/health/repairs.h"
 #include "store/execute_and_wait.h"
 #include "supervisor/census/census.h"
 #include "supervisor/jobs/driver/job_driver.h"
@@ -18,6 +19,8 @@
 
 namespace almanac::server::routes {
 namespace {
+
+constexpr std::size_t kListedRepairsMax = 20;
 
 void AnswerJob(const CallPtr& call, model::JobId id, const TaskPage& page) {
   const ApiContext& context = call->context();
@@ -45,8 +48,21 @@ void AnswerJobList(const CallPtr& call) {
     jobs.push_back(JobJson(*job, driver.Activity(job->id), driver.Transfers(job->id),
                            driver.IsBlocked(job->id), context.clock.WallNow()));
   }
-  call->Json(boost::json::serialize(boost::json::object{
-      {"jobs", std::move(jobs)}, {"self-healing", context.jobs.healer.status()}}));
+  const std::vector<Repair> all =
+      ListRepairs(*context.data.census.report(), *cluster, context.clock.WallNow());
+  boost::json::array repairs;
+  for (const Repair& repair : all | std::views::take(kListedRepairsMax)) {
+    repairs.push_back(boost::json::object{{"kind", repair.is_fill ? "fill" : "recomputation"},
+                                          {"state", Name(repair.state)},
+                                          {"database", repair.database},
+                                          {"subject", repair.subject},
+                                          {"detail", repair.detail}});
+  }
+  call->Json(
+      boost::json::serialize(boost::json::object{{"jobs", std::move(jobs)},
+                                                 {"repairs", std::move(repairs)},
+                                                 {"repair-count", all.size()},
+                                                 {"self-healing", context.jobs.healer.status()}}));
 }
 
 /// Blocks. Returns false after it has answered the call with the error.
