@@ -12,7 +12,7 @@ import job_kit
 import scenario  # isort: split
 import coverage_kit
 from job_kit import DATABASE, numbers_on
-from scenario import START, data_node, harness, pc
+from scenario import START, harness, pc
 from status_kit import codes, status, wait_status
 from volume_kit import REFILLING, VolumeCase, mount, save_volume, write_to_all
 
@@ -27,15 +27,14 @@ class Mixed(VolumeCase):
         self.kept |= set(numbers)
 
     def delete(self, absent=None):
-        """Deletes up to ten points. With a node down it fails, and the other node has deleted them all the same."""
+        """Deletes up to ten points. A node that is down misses the statement, which is repeated after its return."""
         first = self.random.choice(sorted(self.kept))
         numbers = set(range(first, first + 10)) & self.kept
         statement = f"DELETE FROM m WHERE time >= {START + first} AND time <= {START + max(numbers)}"
         if absent:
             absent.stop()
             (running,) = set(self.nodes) - {absent}
-            with self.assertRaises(data_node.RequestError):
-                running.query(statement, DATABASE)
+            running.execute_here(statement, DATABASE)
             self.random.choice([lambda: None, lambda: (running.kill(), running.start())])()
             absent.start()
             self.cluster.let_the_leader_see()

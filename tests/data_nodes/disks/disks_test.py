@@ -15,7 +15,7 @@ import job_kit
 import scenario
 from ending_kit import Operator
 from job_kit import DATABASE, lines, numbers_on
-from scenario import DAY, data_node, pc
+from scenario import DAY, pc
 from status_kit import codes, status, wait_status
 from volume_kit import NO_REFILL, REFILLING, VolumeCase, mount, save_volume, write_to_all
 
@@ -248,8 +248,7 @@ class SameDisks(Case):
         deleted.write(DATABASE, lines(range(1000, 20000)), consistency="all")
         self.cluster.let_the_leader_see()
         absent.stop()
-        with self.assertRaises(data_node.RequestError):
-            deleted.query(f"DELETE FROM m WHERE time >= {scenario.START + 10}", DATABASE)
+        deleted.execute_here(f"DELETE FROM m WHERE time >= {scenario.START + 10}", DATABASE)
         deleted.flush_shard(1)
         disk_kit.restart(deleted)
         absent.start()
@@ -258,7 +257,7 @@ class SameDisks(Case):
         self.assertEqual([self.readiness(node.tcp) for node in (deleted, absent)], ["ok", "ok"])
 
     def test_a_small_shard_that_one_node_has_dropped_and_created_again_is_reported_within_a_minute(self):
-        dropped, other = self.begin_marked()
+        dropped, other = self.begin_marked({**REFILLING, "auto-repair": "false"})
         now = time.time_ns() // DAY * DAY
 
         def write(numbers):

@@ -108,8 +108,7 @@ class Refills(Case):
         dropped, absent = self.begin(2, REFILLING)
         self.cluster.let_the_leader_see()
         absent.stop()
-        with self.assertRaises(scenario.data_node.RequestError):
-            dropped.query(f"DROP DATABASE {DATABASE}")
+        dropped.execute_here(f"DROP DATABASE {DATABASE}", DATABASE)
         self.cluster.let_the_leader_see()
         absent.start()
         for _ in range(3):
@@ -138,7 +137,7 @@ class Refills(Case):
         volume = self.empty_and_write(late, kept, 1) if step == "clear" else self.swap(late)
         self.wait_step(self.wait_for_job(), step)
         self.assertEqual(self.owners(), {kept} if step == "clear" else {kept, late})
-        kept.query("DELETE FROM m WHERE s = '0'", DATABASE)
+        kept.bypassed().query("DELETE FROM m WHERE s = '0'", DATABASE)  # The leader would wait for the job.
         self.swap(late, volume)
         return kept, late
 

@@ -331,7 +331,7 @@ class Ext4WithoutScript(Cuts, unittest.TestCase):
     def test_a_hidden_copy_brings_no_deleted_point_back(self):
         healthy, host = self.hide_everything()
         delete = f"DELETE FROM m WHERE time >= {scenario.START + 500}"
-        pc.wait_for("the delete succeeds", lambda: not healthy.query(delete, DATABASE), PATIENCE, 0.5)
+        pc.wait_for("the delete succeeds", lambda: not healthy.bypassed().query(delete, DATABASE), PATIENCE, 0.5)
         self.repair_late(host)
         # After a flush and a restart, no replayed log shows that the points are old.
         host.node.flush_shard(1)

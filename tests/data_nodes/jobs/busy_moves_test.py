@@ -176,7 +176,8 @@ class DuringTheRounds(Case):
         def strike(task):
             if not struck and task["step"] == "copy" and has_merged():
                 struck.append(task)
-                source.query(f"DELETE FROM zone WHERE time >= {START + 50}", DATABASE, timeout=120)
+                # The leader would refuse it during the job.
+                source.bypassed().query(f"DELETE FROM zone WHERE time >= {START + 50}", DATABASE, timeout=120)
                 source.write(DATABASE, [f"zone v=2i {START + n}" for n in range(50)], consistency="all")
 
         def has_merged():

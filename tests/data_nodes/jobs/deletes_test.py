@@ -47,7 +47,8 @@ class Deletes(job_kit.JobCase):
                 destination = self.add()
                 job = self.start_move(source, destination)
                 pc.wait_for("the upload runs", lambda destination=destination: is_receiving(destination), 30)
-                (source.query if is_everywhere else source.execute_here)(DELETE, DATABASE)
+                # The leader would refuse it during the job.
+                (source.bypassed().query if is_everywhere else source.execute_here)(DELETE, DATABASE)
                 (task,) = self.tasks(job, 120)
                 # A compaction may remove the tombstones before the task sees them. It must then keep both copies.
                 self.assertIn(task["result"], ("done",) if is_everywhere else ("done", "refused"), task)

@@ -44,8 +44,8 @@ class DoubtCase(gateway_kit.GatewayCase):
 
 
 class Deletes(DoubtCase):
-    def drop_all_points(self, nodes):
-        nodes[0].query("DROP MEASUREMENT m", DATABASE)
+    def drop_all_points(self, nodes, has_leader=False):
+        (nodes[0] if has_leader else nodes[0].bypassed()).query("DROP MEASUREMENT m", DATABASE)
         pc.wait_for("the files are gone",
                     lambda: not any(disk_kit.files_of(node, DATABASE, 1, ".tsm") for node in nodes), 30, 0.05)
 
@@ -67,7 +67,7 @@ class Deletes(DoubtCase):
         for statistics, index in (("on", "inmem"), ("off", "tsi1")):
             with self.subTest(statistics):
                 nodes = self.begin_flushed({"node-statistics": statistics}, index)
-                self.drop_all_points(nodes)
+                self.drop_all_points(nodes, has_leader=True)
                 disk_kit.restart(nodes[0])
                 notes = self.assert_calm_until("the record ends", lambda: not self.count_records("flushed"))
                 self.assertNotIn("copy-without-files", notes)

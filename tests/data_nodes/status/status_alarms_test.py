@@ -205,7 +205,7 @@ class Drops(Case):
     def test_the_advice_finishes_a_failed_drop_of_a_shard(self):
         nodes = self.begin_written()
         for node in nodes:
-            self.assertRaisesRegex(data_node.RequestError, "shard not found", node.query, "DROP SHARD 1")
+            self.assertRaisesRegex(data_node.RequestError, "shard not found", node.bypassed().query, "DROP SHARD 1")
         wait_status(self.cluster, "the loss", lambda found: "shards-lost" in codes(found), 60, 1)
         self.assertIn("DROP SHARD with remove-shard -force", " ".join(self.cluster.ctl("status").stdout.split()))
         self.remove_as_the_manual_says(1)
@@ -244,10 +244,6 @@ class Drops(Case):
         def write(node):
             while not done.wait(0.02):
                 node.request("POST", f"/write?db={DATABASE}", "\n".join(lines(range(8))).encode())
-
-        def drop():
-            nodes[0].query(f"DROP DATABASE {DATABASE}")   # It fails if a write fills the directory again.
-            return True
         with concurrent.futures.ThreadPoolExecutor() as pool:
             writers = [pool.submit(write, node) for node in nodes]
             try:
@@ -255,7 +251,7 @@ class Drops(Case):
                     if number:
                         self.cluster.create_database(DATABASE, 2)
                     time.sleep(1)
-                    pc.wait_for("the drop succeeds", drop, 60, 0.05)
+                    nodes[0].query(f"DROP DATABASE {DATABASE}")
                     for _ in range(3):
                         self.cluster.ctl("maintenance", "start", nodes[0].tcp, "-dry-run")   # Reads the statistics.
                         self.assertEqual({self.readiness(node.tcp) for node in nodes}, {"ok"})

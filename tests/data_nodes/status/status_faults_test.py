@@ -117,7 +117,7 @@ def deadlock(world):
             world.first.write(DATABASE, [f"cpu,h={host} v=1 {when}" for host in range(20)], consistency="all")
             backup_kit.back_up(world.cluster, status=None)
         try:
-            world.first.query("DELETE FROM cpu WHERE time > now() - 90m", DATABASE, timeout=5)
+            world.first.bypassed().query("DELETE FROM cpu WHERE time > now() - 90m", DATABASE, timeout=5)
         except TimeoutError:
             # If a write came at the right moment, only the DELETE hangs until the shard's next flush.
             for node in world.nodes:

@@ -51,7 +51,7 @@ class WithDefaults(unittest.TestCase):
             first.write(DATABASE, [f"a v=1 {START + 1}", f"z v=1 {START + 1}"], consistency="all")
             time.sleep(75)  # The next listing, and several rounds of the verifier.
             self.assertEqual(len(disk_kit.files_of(first, DATABASE, 1, ".tsm")), 1)
-            first.query(f"DELETE FROM a WHERE time > {START}", DATABASE)
+            first.bypassed().query(f"DELETE FROM a WHERE time > {START}", DATABASE)
             self.assertEqual(first.count(DATABASE, "a"), 1)
 
 

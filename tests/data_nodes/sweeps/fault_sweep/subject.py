@@ -76,10 +76,10 @@ class Subject:
         self.points |= numbers
 
     def delete(self, node: data_node.DataNode) -> None:
-        """After an error, the points may exist or not."""
+        """The node's own statement, which the faults aim at. After an error, the points may exist or not."""
         self.points -= set(DELETED)
-        node.query(f"DELETE FROM m WHERE time >= {START + DELETED.start} AND time < {START + DELETED.stop}",
-                   self.database)
+        node.bypassed().query(
+            f"DELETE FROM m WHERE time >= {START + DELETED.start} AND time < {START + DELETED.stop}", self.database)
         self.deleted |= set(DELETED)
 
     def read(self, node: data_node.DataNode) -> set[int]:
