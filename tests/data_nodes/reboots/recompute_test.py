@@ -12,7 +12,7 @@ import disk_kit
 import gap_kit
 import scenario
 from gap_kit import SECOND
-from scenario import data_node, pc
+from scenario import pc
 from status_kit import codes, wait_status
 
 
@@ -78,7 +78,7 @@ class OnRequest(gap_kit.GapCase):
         self.assertIn("Nothing to do", self.cluster.must("recompute", "-dry-run"))
         self.assertLess(len(self.rows("sums")), 19000)
 
-    def test_a_delete_ends_a_forced_order_and_a_dropped_shard_is_gone(self):
+    def test_only_a_delete_of_its_measurements_ends_a_forced_order_and_a_dropped_shard_is_gone(self):
         node, _ = self.begin(2)
         node.query("CREATE DATABASE other")
         node.write("other", "m v=1i", consistency="all")
@@ -93,15 +93,10 @@ class OnRequest(gap_kit.GapCase):
             pc.wait_for("it runs", lambda: len(self.rows("sums")) > 10, 30)
             (shard,) = self.cluster.shards("other")
             node.query(f"DROP SHARD {shard}")
-
-            def delete():
-                try:
-                    node.query("DELETE FROM sums", "db")
-                except data_node.RequestError as error:
-                    self.assertIn("repeat the statement", str(error))
-                    return False
-                return True
-            pc.wait_for("a repeat succeeds", delete, 30)
+            node.query("DELETE FROM unrelated", "db")
+            computed = len(self.rows("sums"))
+            pc.wait_for("it continues", lambda: len(self.rows("sums")) > computed + 10, 30)
+            node.query("DELETE FROM sums", "db")
             done = order.result()
         self.assertEqual((done.returncode, "precedes a DELETE" in done.stdout), (1, True), done)
         self.assertEqual(node.query("SELECT sum FROM sums WHERE time < now() - 5m", "db"), [])
@@ -146,9 +141,9 @@ class OnRequest(gap_kit.GapCase):
         self.follow(reason["commands"][-1])
         self.assertEqual({event["object"] for event in self.events("continuous-query.accept")}, {"q"})
 
-    def test_a_gap_before_a_delete_needs_force(self):
+    def test_a_gap_before_an_unrecorded_delete_needs_force(self):
         self.begin(2)
-        reason = self.cause_gap("sum(v)", lambda node: node.query("DELETE FROM other", "db"))
+        reason = self.cause_gap("sum(v)", lambda node: node.bypassed().query("DELETE FROM other", "db"))
         self.assertIn("precedes a DELETE", reason["text"])
         self.follow(reason["commands"][0])
         self.assert_complete()
