@@ -14,7 +14,9 @@ import disk_kit
 import gap_kit
 import scenario
 from scenario import data_node, pc
-from status_kit import codes, status, wait_status
+from status_kit import codes, note_codes, status, wait_status
+
+REPAIR_NOTES = {"repair-running", "repair-waits"}
 
 
 def now_lines(count, measurement="m"):
@@ -53,7 +55,18 @@ class Fills(gap_kit.GapCase):
         target.start()
 
     def wait_own_count(self, node, count, seconds=60):
-        pc.wait_for(f"{node.name} has {count} points", lambda: own_count(node) == count, seconds, 1)
+        def has_them():
+            if (found := own_count(node)) != count:
+                raise ValueError(found, self.cluster.ctl("events").stdout)
+            return True
+        pc.wait_for(f"{node.name} has {count} points", has_them, seconds, 1)
+
+    def wait_rest_reported(self):
+        """Waits until verification has found a copy incomplete, and any fill of that finding has ended."""
+        wait_status(self.cluster, "the rest is reported", lambda found: "replicas-incomplete" in codes(found), 120)
+        self.cluster.let_the_leader_see()
+        wait_status(self.cluster, "the fills end", lambda found: "replicas-incomplete" in codes(found)
+                    and not REPAIR_NOTES & set(note_codes(found)), 120)
 
     def test_a_lost_queue_is_filled_and_the_warning_ends(self):
         source, target, _ = self.begin(3, settings=dataclasses.replace(gap_kit.SETTINGS, index="tsi1"), uses_tls=True)
@@ -89,8 +102,8 @@ class Fills(gap_kit.GapCase):
             node.start()
         pc.wait_for("the fill writes", lambda: own_count(target) > 8, 60, 0.2)
         pc.wait_for("its gateway refuses reads", lambda: target.gateway.metrics()["shards_behind"], 10)
-        self.assertEqual((self.readiness(target), self.readiness(source)), ("incomplete", "ok"))
-        self.assertEqual({node.count("db") for node in (source, other) * 10}, {20008})
+        self.assertEqual((self.readiness(target), self.readiness(source)), ("ok", "ok"))
+        self.assertEqual({node.count("db") for node in (source, target, other) * 10}, {20008})
         self.cluster.leader().kill()
         self.wait_own_count(target, 20008, 120)
         wait_status(self.cluster, "only the server is down", lambda found: codes(found) == {"peer-down"}, 120, 1)
@@ -121,32 +134,72 @@ class Fills(gap_kit.GapCase):
         self.assertEqual(len(self.events("shard.fill")), 1)
         self.wait_ok()
 
-    def test_points_from_before_a_delete_stay_where_they_are(self):
+    def test_points_from_before_an_unrecorded_delete_stay_where_they_are(self):
         source, target, other = self.begin(3)
         source.write("db", now_lines(100), consistency="all")
         source.kill()
         with self.assertRaisesRegex(data_node.RequestError, "partial success"):
-            other.query("DELETE FROM m", "db")
+            other.bypassed().query("DELETE FROM m", "db")
         source.start()
         (event,) = pc.wait_for("the event", lambda: self.events("points.delete"), 30)
         self.assertEqual((event["database"], "FROM" in event["detail"]), ("db", False))
+        self.cluster.let_the_leader_see()  # A fill takes no point from before the noted return of its source.
         self.lose_queue(source, target, now_lines(30))
         self.wait_own_count(target, 30)
-        wait_status(self.cluster, "the rest is reported", lambda found: "replicas-incomplete" in codes(found), 120)
+        self.wait_rest_reported()
         self.assertEqual((own_count(source), own_count(target)), (130, 30))
 
-    def test_points_from_before_the_absence_of_the_source_stay_where_they_are(self):
+    def test_a_recorded_delete_bars_only_its_measurement_and_times(self):
+        source, target, other = self.begin(3)
+        now = time.time_ns()
+        other.query(f"DELETE FROM m WHERE time >= {now - 10} AND time < {now}", "db")
+        # As if the source had forgotten the delete, and the target had missed the other points.
+        source.write_shard("db", 1, [f"{name} v=1i {now - age}" for name in "mn" for age in range(1, 21)])
+        self.lose_queue(other, target, now_lines(30))
+        self.wait_rest_reported()
+        self.assertEqual(source.read_shard("db", 1).keys() - target.read_shard("db", 1).keys(),
+                         {(b"m", b"v", now - age) for age in range(1, 11)})
+
+    def test_points_from_before_the_absence_of_the_source_wait_for_the_comparison(self):
         source, target = self.begin(2)
-        source.write("db", now_lines(100), consistency="all")
+        source.write_shard("db", 1, now_lines(100))
         self.cluster.must("maintenance", "start", source.tcp)
-        source.stop()
-        with self.assertRaisesRegex(data_node.RequestError, "partial success"):
-            target.query("DELETE FROM m", "db")
-        source.start()
+        disk_kit.restart(source, lambda: time.sleep(5))
         self.cluster.must("maintenance", "end", source.tcp)
         self.lose_queue(source, target, now_lines(30))
-        wait_status(self.cluster, "the rest is reported", lambda found: "replicas-incomplete" in codes(found), 120)
-        self.assertEqual((self.events("points.delete"), own_count(target)), ([], 30))
+        self.wait_own_count(target, 130, 120)
+        self.wait_ok()
+        self.assertEqual([event["detail"].split(" from ")[0] for event in self.events("shard.fill")],
+                         ["copied 30 values", "copied 100 values"])
+
+    def begin_fill_of_old_points(self):
+        source, target = self.begin(2, keys={"merge-write-rate": "1000", "verify-interval": "36s"})
+        old = time.time_ns() - 365 * scenario.DAY
+        source.write("db", f"m v=0i {old}", consistency="all")
+        shard = max(self.cluster.shards("db"))
+        source.write_shard("db", shard, [f"m v=1i {old + number}" for number in range(1, 15000)])
+        pc.wait_for("the fill writes", lambda: target.bypassed().count("db") > 1, 120, 0.2)
+        return source, target, shard
+
+    def wait_mended(self):
+        wait_status(self.cluster, "nothing is left to repair",
+                    lambda found: found["verdict"] == "ok" and not REPAIR_NOTES & set(note_codes(found)), 120, 1)
+
+    def test_old_points_that_one_owner_lacks_are_filled_and_the_fill_is_shown(self):
+        source, target, shard = self.begin_fill_of_old_points()
+        self.assertIn("repair-running", note_codes(status(self.cluster)))
+        self.assertRegex(self.cluster.must("jobs"), f"fill +running +db +shard {shard} from {source.tcp} to")
+        self.wait_ok()
+        self.assertEqual(target.bypassed().count("db"), 15000)
+        self.wait_mended()
+        self.assertEqual(target.read_shard("db", shard), source.read_shard("db", shard))
+        self.assertEqual(self.cluster.leader().get_json("/jobs")["jobs"], [])
+
+    def test_a_delete_stops_a_fill(self):
+        source, target, _ = self.begin_fill_of_old_points()
+        source.query("DELETE FROM m", "db")
+        self.wait_mended()
+        self.assertEqual([node.bypassed().count("db") for node in (source, target)], [0, 0])
 
     def test_an_unnoticed_conflicting_value_that_was_written_long_before_its_time_stays(self):
         source, target, other = self.begin(3)
@@ -174,35 +227,21 @@ class Fills(gap_kit.GapCase):
             self.assertLess(time.monotonic() - began, 300)
             source.write("db", now_lines(50, "busy"))
             seen |= tsm_files(target)
-            if target.gateway.metrics()["shards_behind"] and self.readiness(target) == "incomplete":
+            if target.gateway.metrics()["shards_behind"]:
                 answers += [source.count("db"), other.count("db")]
             time.sleep(0.2)
         self.assertGreater(len(seen - tsm_files(target)), 7, "the target has compacted too few files")
         self.assertEqual((set(answers), own_count(target)), ({800}, 800))
 
-    def begin_slow_fill(self, servers):
-        source, target, other = self.begin(3, servers, {"merge-write-rate": "1000"})
+    def test_a_filling_copy_is_not_read_and_an_election_or_an_overwrite_loses_nothing(self):
+        source, target, other = self.begin(3, 3, {"merge-write-rate": "1000"})
         # Its own last minute would race with the doubt's fill, so the sender is no owner.
         lines = now_lines(20000)
         self.lose_queue(other, target, lines)
         pc.wait_for("the fill writes", lambda: own_count(target) > 0, 60, 0.2)
-        return source, target, other, lines
-
-    def test_a_delete_stops_a_fill_and_succeeds_when_it_is_repeated(self):
-        _, target, other, _ = self.begin_slow_fill(1)
-        other.query("CREATE DATABASE unrelated")
-        other.query("DELETE FROM m", "unrelated")
-        with self.assertRaisesRegex(data_node.RequestError, "repeat the statement"):
-            other.query("DELETE FROM m", "db")
-        other.query("DELETE FROM m", "db")
-        self.wait_ok()
-        self.assertEqual([node.count("db") for node in self.cluster.data], [0, 0, 0])
-
-    def test_a_filling_copy_is_not_read_and_an_election_or_an_overwrite_loses_nothing(self):
-        source, target, other, lines = self.begin_slow_fill(3)
         pc.wait_for("its gateway refuses reads", lambda: target.gateway.metrics()["shards_behind"], 10)
-        self.assertEqual(self.readiness(target), "incomplete")
-        self.assertEqual({other.count("db") for _ in range(20)}, {20000})
+        self.assertEqual(self.readiness(target), "ok")
+        self.assertEqual({node.count("db") for node in (target, other) * 10}, {20000})
         self.cluster.leader().kill()
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(lambda line: source.write("db", line.replace(" v=", " v=-"), consistency="all"), lines[::40]))

@@ -149,7 +149,7 @@ class Disks(IncidentCase):
 class Replicas(IncidentCase):
     @covers("replicas-incomplete")
     def test_a_replica_has_missed_writes(self):
-        first, _ = self.begin(2)
+        first, _ = self.begin(2, {"auto-repair": "false"})
         first.write_shard(DATABASE, 1, NEW)
         self.operator.sees("replicas-incomplete")
         self.finish(OLD + NEW)
