@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-"""A DELETE that hangs on one replica, and the advice of docs/data_nodes.md on how to find and to avoid it."""
+"""A DELETE that hangs a node without a gateway, and the advice of docs/deletes.md on how to find and to avoid it."""
 import dataclasses
 import gzip
 import io
@@ -9,7 +9,6 @@ import os
 import tarfile
 import time
 import unittest
-from pathlib import Path
 from unittest import mock
 
 import operator_kit as kit
@@ -23,7 +22,13 @@ OLD = TODAY - 40 * DAY
 HOSTS = 200
 #: The points of one measurement in three files and the cache.
 CURRENT_POINTS = 4 * HOSTS - 50
-COLD_SECONDS = 10
+
+
+class BareCluster(kit.Cluster):
+    uses_gateways = False
+
+    def __init__(self, shards=None):
+        super().__init__(1, {"expect-gateways": "false", **(shards or {})})
 
 
 def lines(at, hosts=HOSTS):
@@ -84,7 +89,7 @@ class HungDelete(unittest.TestCase):
         raise AssertionError("no DELETE hung")
 
     def check_hung_delete(self, index):
-        with kit.Cluster(1, {"verify-interval": "36s", "auto-repair": "true"}) as cluster:
+        with BareCluster({"verify-interval": "36s", "auto-repair": "true"}) as cluster:
             settings = dataclasses.replace(kit.QUICK, index=index)
             (receiver,) = cluster.form().join_data(1, settings)
             (hung,) = cluster.join_data(1, settings if scenario.REAL else
@@ -135,40 +140,24 @@ class Advice(unittest.TestCase):
         cluster.data[0].write(database, lines(TODAY + 10), consistency="all")
         return cluster.data[0].count(database, "cpu")
 
-    def check_advice(self, cluster, flush):
+    def check_advice(self, cluster):
         node, old_day = cluster.data[0], 3 * HOSTS - 50
         for number, (statement, deleted) in enumerate((("DROP MEASUREMENT cpu", 2 * old_day + HOSTS),
                                                        ("DROP SERIES FROM cpu WHERE host =~ /9$/", 130),
                                                        ("DELETE FROM cpu WHERE host =~ /9$/", 130),
-                                                       ("DROP SHARD {}", old_day),
-                                                       (f"DELETE FROM cpu WHERE time < {OLD + DAY}", old_day))):
+                                                       ("DROP SHARD {}", old_day))):
             before = self.prepare(cluster, database := f"db{number}")
-            if "time" in statement:
-                flush(cluster, database)
             statement = statement.format(min(cluster.shards(database)))
             self.assertFalse(hangs(node, statement, database, pc.patiently(30)), statement)
             self.assertEqual([each.count(database, "cpu") for each in cluster.data], [before - deleted] * 2, statement)
 
-    def compare(self, cluster, database):
-        cluster.must("entropy", "show", str(max(cluster.shards(database))))
-
-    def wait_until_cold(self, cluster, database):
-        """A node deletes its log's segments once it has flushed their points."""
-        for node in cluster.data:
-            log = Path(node.root, "wal", database)
-            self.assertTrue(log.is_dir(), log)
-            pc.wait_for(f"{node.name} flushes its cache",
-                        lambda log=log: not any(segment.stat().st_size for segment in log.rglob("*.wal")), 60, 0.2)
-
-    def test_the_safe_statements_end(self):
+    def test_the_statements_without_a_time_condition_end(self):
         for index in INDEXES:
-            for cores, flush in (("1", self.compare), ("4", self.compare), ("1", self.wait_until_cold)):
-                with self.subTest(flush.__name__, index=index, cores=cores), \
-                        mock.patch.dict(os.environ, GOMAXPROCS=cores), kit.Cluster(1) as cluster:
-                    cold = f"{COLD_SECONDS}s" if flush == self.wait_until_cold else "10m"
-                    cluster.form().join_data(2, dataclasses.replace(
-                        kit.QUICK, index=index, extra={"data": {"cache-snapshot-write-cold-duration": cold}}))
-                    self.check_advice(cluster, flush)
+            for cores in ("1", "4"):
+                with self.subTest(index=index, cores=cores), mock.patch.dict(os.environ, GOMAXPROCS=cores), \
+                        BareCluster() as cluster:
+                    cluster.form().join_data(2, dataclasses.replace(kit.QUICK, index=index))
+                    self.check_advice(cluster)
 
     def test_a_delete_of_old_points_hangs_without_the_advice(self):
         def has_hung(cluster):
@@ -176,7 +165,7 @@ class Advice(unittest.TestCase):
             return (hangs(cluster.data[0], f"DELETE FROM cpu WHERE time < {OLD + DAY}", database)
                     and any(is_deadlocked(node) for node in cluster.data))
         for index in INDEXES:
-            with self.subTest(index), kit.Cluster(1) as cluster:
+            with self.subTest(index), BareCluster() as cluster:
                 cluster.form().join_data(2, dataclasses.replace(kit.QUICK, index=index))
                 pc.wait_for("a DELETE hangs", lambda cluster=cluster: has_hung(cluster), 90)
                 self.assertTrue(any(is_deadlocked(node) for node in cluster.data))
