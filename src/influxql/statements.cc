@@ -61,6 +61,8 @@ Statement::Kind StatementReader::ReadKind() {
     return std::ranges::any_of(kObjects, [this](auto word) { return next_.Is(word); }) ? kDelete
                                                                                        : kSchema;
   }
+  if (next_.Is("alter") || next_.Is("grant") || next_.Is("revoke") || next_.Is("set"))
+    return kSchema;
   if (!TakeIf("show")) return kOther;
   if (next_.Is("queries") || next_.Is("servers")) return kShowCluster;
   if (next_.Is("series") || next_.Is("field")) return kShowKeys;

@@ -31,7 +31,7 @@ struct Statement {
     kCardinality,  ///< Each SHOW with that word.
     kShowCluster,  ///< SHOW QUERIES or SHOW SERVERS.
     kCreateQuery,
-    kSchema,  ///< Any other CREATE, or a DROP that deletes no points.
+    kSchema,  ///< ALTER, GRANT, REVOKE, SET, any other CREATE, or a DROP that deletes no points.
     kDelete,  ///< See deletes.h.
     kOther,
   };

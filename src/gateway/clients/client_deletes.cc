@@ -26,7 +26,7 @@ struct Script {
   };
   std::vector<Step> steps{};
   std::string refusal{};  ///< Why a delete cannot run anywhere.
-  bool is_mixed = false;  ///< It has another statement than CREATE, DROP and DELETE.
+  bool is_mixed = false;  ///< It also has a statement that changes no schema.
 };
 
 Script ReadScript(const ClientRequest& request, WallTime now) {
@@ -77,8 +77,8 @@ Async<std::optional<ClientCall::Served>> ClientCall::RunDeletes() {
   if (!script.refusal.empty() || script.is_mixed) {
     co_return Refuse(ClientRefusal::kMalformed, 400,
                      script.refusal.empty()
-                         ? "nothing has run: beside a delete, a request may only have CREATE and "
-                           "DROP statements; send the others separately"
+                         ? "nothing has run: a request with a DELETE or DROP that removes points "
+                           "cannot also have SELECT, SHOW, EXPLAIN or KILL; send those separately"
                          : "nothing has run, because the node could delete points that the "
                            "statement does not name: " +
                                script.refusal);

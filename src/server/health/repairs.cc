@@ -64,9 +64,14 @@ void ListRecomputations(const model::Cluster& cluster, std::vector<Repair>* repa
   }
 }
 
-std::string DescribeWait(const Repair& repair) {
-  return std::string(repair.is_fill ? "the fill of " : "the recomputation of ") + repair.subject +
-         " (database " + model::EventText(repair.database) + ") waits: " + repair.detail;
+std::string DescribeWaits(const std::vector<Repair>& repairs) {
+  const Repair& first = repairs.front();
+  return (first.is_fill ? "the fill of " : "the recomputation of ") + first.subject +
+         " (database " + model::EventText(first.database) + ")" +
+         (repairs.size() == 1
+              ? " waits: "
+              : " and " + FormatCount(repairs.size() - 1, "other repair") + " wait: ") +
+         first.detail;
 }
 
 }  // namespace
@@ -90,16 +95,16 @@ std::vector<Repair> ListRepairs(const supervisor::CensusReport& census,
 void AddRepairs(const ClusterFacts& facts, ClusterStatus* status) {
   std::uint64_t fills = 0;
   std::uint64_t runs = 0;
-  std::vector<std::string> waiting;
-  std::vector<std::string> overdue;
+  std::vector<Repair> waiting;
+  std::vector<Repair> overdue;
   for (const Repair& repair : ListRepairs(*facts.health.census, *facts.cluster, facts.now)) {
     if (repair.state != kWaiting) {
       fills += repair.is_fill ? 1 : 0;
       runs += repair.runs;
     } else if (facts.now.unix_nanos - repair.known_since.unix_nanos < gaps::kGapPatience) {
-      waiting.push_back(DescribeWait(repair));
+      waiting.push_back(repair);
     } else if (repair.is_fill) {  // GapReasons() has the warning of a recomputation.
-      overdue.push_back(DescribeWait(repair));
+      overdue.push_back(repair);
     }
   }
   std::vector<std::string> work;
@@ -113,13 +118,13 @@ void AddRepairs(const ClusterFacts& facts, ClusterStatus* status) {
   }
   if (!waiting.empty()) {
     status->notes.push_back({.code = "repair-waits",
-                             .text = AbridgeList(waiting, 1),
+                             .text = DescribeWaits(waiting),
                              .advice = "the leader continues by itself once that has ended"});
   }
   if (!overdue.empty()) {
     status->reasons.push_back(
         {.code = "fill-overdue",
-         .text = "for over an hour, a replica may have lacked points; " + AbridgeList(overdue, 1),
+         .text = "for over an hour, a replica may have lacked points; " + DescribeWaits(overdue),
          .advice = "remove the cause; the leader then continues by itself",
          .commands = {"influxd-ctl jobs"}});
   }

@@ -88,11 +88,14 @@ std::string FindObstacle(const fitness::Judge& judge, const std::vector<ShardId>
   }
   // Afterwards, the fill would have to leave out the points of the statement's range.
   for (const model::CopyGap& gap : model::GapsOf(cluster).copies) {
-    if (gap.is_last_minute() && gap.since <= last &&
+    const model::ShardView shard = model::FindShard(cluster, gap.shard);
+    if (gap.is_last_minute() && shard && gap.since <= std::min(last, shard.group->end_time) &&
         std::ranges::binary_search(shards, gap.shard) &&
         Duration(judge.now().unix_nanos - gap.until) < kLastMinutePatience) {
-      return std::format("the leader has yet to fill shard {}; repeat the statement later",
-                         gap.shard.value());
+      return std::format(
+          "the leader has yet to fill shard {}; repeat the statement when `influxd-ctl jobs` no "
+          "longer lists that fill",
+          gap.shard.value());
     }
   }
   return "";

@@ -203,6 +203,8 @@ class Requests(Case):
                      f"CREATE RETENTION POLICY p ON {name} DURATION 1d REPLICATION 2; DELETE FROM m WHERE time = 5;"
                      f"DROP RETENTION POLICY p ON {name};; DROP MEASUREMENT n;",
                      "CREATE USER u WITH PASSWORD 'DELETE; x'; DROP SERIES WHERE host = 'a'; DROP USER u",
+                     f"CREATE USER u WITH PASSWORD 'x'; DROP MEASUREMENT n; GRANT ALL ON {name} TO u;"
+                     f"ALTER RETENTION POLICY rp ON {name} DEFAULT; SET PASSWORD FOR u = 'y'; DROP USER u",
                      "DELETE FROM m WHERE time = 1; DROP USER absent; DROP MEASUREMENT n",
                      "DROP DATABASE absent; DROP RETENTION POLICY p ON absent"):
             with self.subTest(text):
@@ -758,14 +760,15 @@ class Costs(Case):
             costs.append({key: after[key] - before[key] for key in after})
         return {key: min(cost[key] for cost in costs) for key in costs[0]}
 
-    def assert_alike(self, node, small, large):
+    def assert_alike(self, node, small, large, index_bytes=0):
         for text in (f"DELETE FROM m WHERE host = 'h{{}}' AND time < {START + 1}",
                      f"DELETE FROM m WHERE host = 'h1{{}}' AND time < {START + DAY}"):
             less, more = self.cost(node, small, text), self.cost(node, large, text)
             print(text, less, more, sep="\n  ")
             for key in less:
                 self.assertGreater(less[key], 0, key)
-                self.assertLessEqual(more[key], 2 * less[key] + (20000 if "bytes of" in key else 6), key)
+                slack = {"file bytes of the gateways": 20000 + index_bytes, "file bytes of the leader": 20000}
+                self.assertLessEqual(more[key], 2 * less[key] + slack.get(key, 6), key)
 
     def test_a_delete_costs_the_same_with_10_and_100_shards(self):
         _, node, *_ = self.begin(settings=operator_kit.QUICK, keys={"verify-interval": "0s"})
@@ -774,7 +777,7 @@ class Costs(Case):
             self.flush(self.database(f"s{shards}", places))
         self.assert_alike(node, "s10", "s100")
 
-    def test_a_delete_costs_the_same_with_1000_and_100000_series(self):
+    def test_with_100000_series_a_delete_costs_only_one_more_reading_of_its_files_keys(self):
         _, node, *_ = self.begin(keys={"verify-interval": "0s"})
         for series in (1000, 100000):
             database = self.database(f"s{series}", [])
@@ -783,7 +786,10 @@ class Costs(Case):
                                            for host in range(first, min(series, first + 5000))],
                            consistency="all", timeout=pc.patiently(60))
             self.flush(database)
-        self.assert_alike(node, "s1000", "s100000")
+        files = [path.read_bytes() for each in self.cluster.data
+                 for path in Path(each.data_dir).glob("s100000/rp/*/*.tsm")]
+        # A file ends with the position of its keys.
+        self.assert_alike(node, "s1000", "s100000", sum(len(file) - int.from_bytes(file[-8:]) for file in files))
 
     def test_deletes_without_a_pause_starve_no_compaction_job_or_backup(self):
         database, owner, second, other = self.begin()
