@@ -75,6 +75,11 @@ class Console(unittest.TestCase):
         self.page.script("const form = document.forms[0]; form.reset(); form.elements.user.focus()")
         self.page.press(user, Keys.TAB, password, Keys.ENTER)
 
+    def form(self):
+        """The name and the password in the sign-in form, and the field that has the focus."""
+        return self.page.script("const {user, password} = document.forms[0].elements;"
+                                "return [user.value, password.value, document.activeElement.name]")
+
     def test_losing_the_leader_the_quorum_and_the_server(self):
         with with_consoles() as cluster:
             leader = cluster.form().leader()
@@ -129,9 +134,7 @@ class Console(unittest.TestCase):
                                  ["db", "single"])
                 self.assertEqual(page.texts(DATA + " .gauge"), [])
                 page.wait_text('[aria-label="Disks"] tbody tr', watched.http, "meta", "% of")
-                page.wait_text('[aria-label="Disks"] tbody tr', first.tcp, "data", "% of")
-                if not scenario.REAL:  # The fake has no such directories for its gateway to measure.
-                    page.wait_text('[aria-label="Disks"] tbody tr', first.tcp, "wal, handoff", "unknown")
+                page.wait_text('[aria-label="Disks"] tbody tr', first.tcp, "data, wal, handoff", "% of")
                 cluster.must("node-labels", "set", "-nodeid", first.tcp, "-y", "-labels", '{"capacity":"1GiB"}')
                 page.wait_text(DATA, first.tcp, "0% of 1.0 GiB")
                 self.assertEqual(len(page.texts(DATA + " .gauge")), 1)
@@ -231,6 +234,10 @@ class Console(unittest.TestCase):
                 page.wait_text(".reason", f"Host {host} has not responded for", "can still query", dead.http,
                                f"Last error of data node {second.tcp}")
                 page.wait("one message", lambda: len(page.texts(".reason")) == 1, 60)
+                self.assertEqual(page.texts(".reason a"), ["Shard map"])
+                self.assertNotIn("heal", str(self.commands()))
+                page.wait_text(".reason .advice", "first add a data node")
+                page.wait_text('[aria-label="Disks"] tbody tr', dead.http, "meta", "unknown")
                 self.assertRegex(" ".join(page.texts('[aria-label="Status"] .content')[0].split()),
                                  "^Data nodes 1 of 2 up . 1 down Meta servers 2 of 3 up . 1 down")
                 shown = on_terminal("-bind", server.http, "status")
@@ -408,6 +415,7 @@ class Console(unittest.TestCase):
             token.must("user", "create", "ann", password="päss word", admin=False)
             self.sign_in("ann", "wrong")
             page.wait_text("form", "not signed in")
+            self.assertEqual(self.form(), ["ann", "", "password"])
             self.sign_in("ann", "päss word")
             page.wait_text(".gate", "No access", "ViewAdmin")
             self.assertNotIn(cluster.nodes[0].http, page.driver.page_source)
@@ -423,9 +431,9 @@ class Console(unittest.TestCase):
             page.click(".tabs a", "Overview")
             page.wait_text('[aria-label="Meta servers"]', "Certificate expires", " in ")
             self.check_the_saved_login(cluster.nodes[2], token)
-            self.check_the_end_of_a_login_that_has_the_password()
+            self.check_the_end_of_a_login_that_has_the_password(token)
 
-    def check_the_end_of_a_login_that_has_the_password(self):
+    def check_the_end_of_a_login_that_has_the_password(self, admin):
         page, driver = self.page, self.page.driver
         self.sign_in("ann", "another")
         page.wait_text(META, "leader")
@@ -441,6 +449,12 @@ class Console(unittest.TestCase):
         self.assertEqual(page.script("return sessionStorage.length"), 0)
 
         self.sign_in("ann", "another")
+        page.wait_text(META, "leader")
+        admin.must("user", "change-password", "ann", password="a third")
+        page.wait_text("form", "Your sign-in has ended")
+        self.assertEqual(self.form(), ["", "", "user"])
+
+        self.sign_in("ann", "a third")
         page.wait_text(META, "leader")
         page.script("const now = Date.now; Date.now = () => now() + 12 * 3600 * 1000")
         page.wait_text("form", "Your sign-in has ended")

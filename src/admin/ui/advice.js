@@ -48,8 +48,11 @@ const lastResort = (dangerous) => {
     isOpen && dangerous.map(({ command, loss }) => [h('p', {}, h('strong', {}, 'This ', name(loss), ':')), commandLine(command)]));
 };
 
+/** @type {(finding: Finding) => boolean} */
+const isOfShards = ({ code }) => /^(shards-|replicas-incomplete)/.test(code);
+
 /** @type {(finding: Finding) => Child} */
-const mapLink = ({ code }) => /^(shards-|replicas-incomplete)/.test(code) && [' · ', h('a.nowrap', { href: linkTo('shards') }, 'Shard map')];
+const mapLink = (finding) => isOfShards(finding) && [' · ', h('a.nowrap', { href: linkTo('shards') }, 'Shard map')];
 
 /** @type {(note: Note) => HTMLElement} A note has no verdict, so it takes no colour. */
 const noteItem = ({ text, advice = '', commands = [], statements = [] }) =>
@@ -72,7 +75,7 @@ export const causeItem = (cause) => {
     h('p', {}, state(cause.verdict), ' ', h('strong', {}, name(sentence(cause.text))), mapLink(cause)),
     cause.impact && h('p.impact', {}, name(sentence(cause.impact))),
     effects.length > 0 && h('ul.effects', { 'aria-label': 'Effects' },
-      effects.map((effect, i) => h('li', {}, name(sentence(effect.text)), i === 0 && mapLink(effect)))),
+      effects.map((effect, i) => h('li', {}, name(sentence(effect.text)), i === effects.findIndex(isOfShards) && mapLink(effect)))),
     h('p.advice', {}, name(sentence(cause.advice || cause.do || '')),
       ['no-leader', 'left-behind'].includes(cause.code) && '. Read "Recover from a lost quorum" in the manual before you recover.'),
     commands.filter((line) => !dangerous.some(({ command }) => command === line)).map(commandLine),

@@ -26,6 +26,8 @@ const PAGES = [
 const STALE_MS = 6000;
 
 let hasSignOutFailed = false;
+/** The form stays until the server has responded, so that a wrong password keeps the name and the focus. */
+let isSigningIn = false;
 
 const leave = async () => {
   const ended = signOut();
@@ -38,21 +40,25 @@ const leave = async () => {
 const signInForm = (health) => h('form.gate', {
   onsubmit: (event) => {
     event.preventDefault();
-    signIn(event.target.elements.user.value, event.target.elements.password.value);
+    const { user, password } = event.target.elements;
+    signIn(user.value, password.value);
+    password.value = '';
+    password.focus();
     hasSignOutFailed = false;
+    isSigningIn = true;
     render();
   },
 }, h('h2', {}, 'Sign in'),
 h('label', {}, 'User', h('input', { name: 'user', autocomplete: 'username', required: true, autofocus: true })),
 h('label', {}, 'Password', h('input', { name: 'password', type: 'password', autocomplete: 'current-password' })),
 h('button.button', {}, 'Sign in'),
-h('p', { role: 'alert' }, currentLogin().isRestored ? 'Your sign-in has ended. Sign in again.' :
-  currentLogin().user && [badge('bad', 'not signed in'), ` ${health.error}`]));
+h('p', { role: 'alert' }, !isSigningIn && (currentLogin().hasWorked ? 'Your sign-in has ended. Sign in again.' :
+  currentLogin().user && [badge('bad', 'not signed in'), ` ${health.error}`])));
 
 /** @type {(health: HealthSource) => Child} What replaces the pages while the server refuses the caller. */
 const refusal = (health) => {
   const { user } = currentLogin();
-  if (health.status === 401) return signInForm(health);
+  if (health.status === 401 || isSigningIn) return signInForm(health);
   if (health.status !== 403 && health.status !== 400) return undefined;
   return h('div.gate', { role: 'alert' }, h('h2', {}, 'No access'), h('p', {}, name(health.error)),
     user && health.status === 403 &&
@@ -85,6 +91,7 @@ const banners = (health, isStale) => {
 const frame = () => {
   const health = useHealth();
   const { user } = currentLogin();
+  if (health.at > 0 || health.error !== '') isSigningIn = false;
   aimCommands('', '');
   const refused = refusal(health);
   const isOpen = !refused && (health.at > 0 || health.error !== '');
@@ -100,7 +107,7 @@ const frame = () => {
       h('div.title', {}, h('h1', {}, 'Almanac'),
         h('a.verdict', { 'href': linkTo('overview'), 'aria-label': `Status: ${verdict}`, 'hidden': !verdict }, verdict && state(verdict)),
         h('span.muted.server', {}, status && [name(status.httpAddr), isStale ? '' : ' · live']),
-        user && health.status !== 401 &&
+        user && health.status !== 401 && !isSigningIn &&
           h('span', {}, name(user), ' ', h('button', { onclick: leave }, 'Sign out'))),
       h('nav.tabs', { 'aria-label': 'Sections', 'hidden': !isOpen },
         PAGES.map(({ id, title }) => h('a', { 'href': linkTo(id), 'aria-current': id === page.id && 'page' }, title)))),
@@ -111,7 +118,11 @@ const frame = () => {
 
 const render = () => {
   const root = document.getElementById('app');
+  const hadForm = document.forms.length > 0;
   if (root) patch(root, frame());
+  // A browser obeys `autofocus` only once, and the form comes back when a login ends.
+  const first = document.querySelector('form.gate input');
+  if (!hadForm && first instanceof HTMLElement) first.focus();
   dropUnused();
   forgetHiddenCauses();
 };

@@ -21,7 +21,7 @@
  * @property {(data: any, page: any) => any} [merge] Combines the data so far with a response.
  */
 /** @typedef {Source<any> & {view: string, query: Query, polling: Polling, due: number, used: boolean}} Entry */
-/** @typedef {{user: string, authorization: string, isRestored: boolean, since: number, id?: string}} Login */
+/** @typedef {{user: string, authorization: string, isRestored: boolean, since: number, id?: string, wasAccepted?: boolean}} Login */
 
 const LOGIN_KEY = 'almanac-login';
 const LOGIN_MS = 12 * 3600 * 1000;
@@ -63,7 +63,8 @@ const savedLogin = () => {
 };
 
 let login = savedLogin();
-export const currentLogin = () => ({ user: login.user, isRestored: login.isRestored });
+/** If the server refuses a login that `hasWorked`, it has ended; otherwise its password is wrong. */
+export const currentLogin = () => ({ user: login.user, hasWorked: login.isRestored || login.wasAccepted === true });
 
 /** @type {(sender: Login) => Record<string, string>} */
 const headersOf = ({ authorization, id = '' }) =>
@@ -73,6 +74,7 @@ const headersOf = ({ authorization, id = '' }) =>
 const renewLogin = (response) => {
   const token = response.headers.get('Almanac-Console-Token');
   if (response.status === 401) saveLogin();
+  if (login.user && (response.ok || response.status === 403)) login.wasAccepted = true;
   if (!token || !login.user) return;
   saveLogin({ user: login.user, token, since: login.since });
   // A page that has the password keeps sending it: unlike a token, it outlasts a restart of the server.
