@@ -346,11 +346,25 @@ Status Session::FlushAll() const {
   return {};
 }
 
-Status Session::RunOnNode(const influxql::Delete& statement) const {
-  return Proceed().and_then([&] {
-    return env_.node.RunDelete(env_.address, order_.database, statement.Text(),
-                               kNodeDeletePatience);
-  });
+Status Session::RunOnNode(const influxql::Delete& statement) {
+  // The node first asks the shards of all its databases, and fails at one that it is reopening.
+  bool is_repeated = false;
+  const auto attempt = [&]() -> Result<std::string> {
+    Status ran = Proceed();
+    if (ran && std::exchange(is_repeated, true) && !is_holding() && statement.deletes_points() &&
+        statement.first <= statement.last) {
+      ran = statement.has_time() ? Fail(ErrorCode::kTimeout, "the hold has ended") : FlushAll();
+    }
+    if (ran)
+      ran =
+          env_.node.RunDelete(env_.address, order_.database, statement.Text(), kNodeDeletePatience);
+    if (ran) return "";
+    const std::string& error = ran.error().message;
+    if (!error.ends_with("shard is disabled") && !error.ends_with("engine is closed"))
+      return std::unexpected(ran.error());
+    return "the node is reopening a shard; repeat the statement";
+  };
+  return Await(attempt, env_.clock.Now() + wire::kDeletePatience);
 }
 
 Status Session::Drop() {

@@ -65,7 +65,7 @@ class Session {
                                                Instant latest) const;
   /// Also proves that the copy is open. kNotFound if the node lacks it.
   [[nodiscard]] Status Flush(const wire::OrderedShard& shard) const;
-  [[nodiscard]] Status RunOnNode(const influxql::Delete& statement) const;
+  [[nodiscard]] Status RunOnNode(const influxql::Delete& statement);
   /// In `[data] dir`, or in `wal-dir`.
   [[nodiscard]] std::string DirectoryOf(const wire::OrderedShard& shard, bool of_log = false) const;
   [[nodiscard]] Result<bool> HasDirectory(const wire::OrderedShard& shard) const;

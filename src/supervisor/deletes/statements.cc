@@ -49,6 +49,9 @@ class StatementRun {
       return {OutcomeKind::kFailed, "DROP SERIES doesn't support time in WHERE clause"};
     if (statement_.first <= statement_.last)
       shards_ = ShardsIn(*database, statement_.first, statement_.last);
+    // A cut handoff record can leave a point with such a time in any shard.
+    if (shards_.empty() && statement_.first == statement_.last)
+      shards_ = ShardsIn(*database, model::kMinTime, model::kMaxTime);
     if (DeleteOutcome refusal = Admit(); refusal.kind != OutcomeKind::kDone) return refusal;
     AddMembers(statement_.Text());
     if (!sessions_.Run(DeleteStep::kOpen, deadline_) && sessions_.failed()->is_unreached)
