@@ -184,12 +184,12 @@ void AddFindings(const model::Cluster& cluster, UnixNanos now, FilledFindings* f
   model::ObservationsOf(cluster).verdicts.ForEach([&](ShardId id, const model::ShardVerdict& of) {
     for (const model::IncompleteCopy& copy : of.incomplete) {
       const std::pair key(id, copy.node);
-      if (!earlier.contains(key) || earlier.at(key) != copy.missing) {
+      if (!earlier.contains(key) || earlier.at(key) != of.compared_at) {
         const std::vector<CopyGap> gaps = GapsOfFinding(cluster, *changes, id, copy.node, now);
         if (gaps.empty()) continue;
         changes->copies.append_range(gaps);
       }
-      filled->emplace(key, copy.missing);
+      filled->emplace(key, of.compared_at);
     }
   });
 }

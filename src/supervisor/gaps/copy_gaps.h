@@ -29,8 +29,8 @@ void UpdateSightings(const CensusReport& report, QueueSightings* sightings);
 /// Adds the gaps of new doubts, and the end of those that no longer apply.
 void ReviewCopyGaps(const model::Cluster& cluster, const CensusReport& report,
                     const QueueSightings& queues, model::NoteGaps* changes);
-/// The number of missing values in each finding that has had its fill, by shard and target.
-using FilledFindings = std::map<std::pair<ShardId, NodeId>, std::uint64_t>;
+/// The time of the last comparison whose finding has had its fill, by shard and target.
+using FilledFindings = std::map<std::pair<ShardId, NodeId>, UnixNanos>;
 /// Opens the gaps of each incomplete copy that may get points of any age, once for each finding.
 void AddFindings(const model::Cluster& cluster, UnixNanos now, FilledFindings* filled,
                  model::NoteGaps* changes);

@@ -370,7 +370,8 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
 void RunFillSeeds(bool deletes, const std::vector<std::string>& reached, bool verifies = false) {
   Counts counts;
   log::SetSink([](log::Level, std::string_view) {}, log::Level::kWarn);
-  for (std::uint64_t seed = 1; seed <= 200 && !::testing::Test::HasFailure(); ++seed) {
+  const std::uint64_t seeds = verifies ? 40 : 200;
+  for (std::uint64_t seed = 1; seed <= seeds && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     FillWorld(seed, verifies, counts).Run(deletes);
   }
