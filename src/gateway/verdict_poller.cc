@@ -204,6 +204,7 @@ void VerdictPoller::Ask() {
   if (unheard_deletes_.size() > kUnheardDeletesMax) unheard_deletes_ = {""};
   if (!unheard_deletes_.empty()) {
     std::vector<std::string> words;
+    words.reserve(unheard_deletes_.size());
     for (const std::string& name : unheard_deletes_) words.push_back("-" + HexEncode(name));
     request.headers.Add(wire::kUnorderedDeletesHeader, FormatList(words, " "));
   }

@@ -3,6 +3,7 @@
 #include "influxql/deletes.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -258,7 +259,7 @@ std::optional<std::string> BindParameters(std::string_view statement,
     if (token.kind != TokenKind::kParameter) continue;
     const auto value = parameters.find(Token{token.kind, token.text.substr(1)}.Name());
     if (value == parameters.end() || text.size() > kDeleteBytesMax) return std::nullopt;
-    text.append(copied, token.text.data()).append(" " + value->second + " ");
+    text.append(copied, std::to_address(token.text.begin())).append(" " + value->second + " ");
     copied = token.text.data() + token.text.size();
   }
   return text.append(copied, statement.data() + statement.size());

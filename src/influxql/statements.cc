@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 #include <utility>
 
 namespace almanac::influxql {
@@ -46,7 +47,7 @@ std::optional<Statement> StatementReader::Next() {
   const char* const start = next_.text.data();
   found_.kind = ReadKind();
   while (!next_.is_last() && !next_.Is(";")) ReadClause();
-  found_.text = {start, next_.text.data()};
+  found_.text = {start, std::to_address(next_.text.begin())};
   return std::move(found_);
 }
 

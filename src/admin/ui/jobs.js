@@ -64,7 +64,7 @@ export const jobsTable = (jobs) => table(['Job', 'State', 'Progress', 'Started (
 ]), 'No jobs. Moves, heals, drains and repairs appear here.');
 
 /** @type {(list: ReturnType<typeof use>) => Child} The fills and recomputations in a reply of `jobs`. */
-export const repairs = (list) => h('div', {}, Boolean(list.data?.['repair-count']) && section('Automatic repairs', list,
+export const repairs = (list) => h('div', {}, Boolean(list.data && list.data['repair-count']) && section('Automatic repairs', list,
   (/** @type {{repairs: Repair[], 'repair-count': number}} */ { repairs: shown, 'repair-count': total }) => [
     table(['Kind', 'State', 'Database', 'Subject', 'Detail'], shown.map((each) =>
       [each.kind, state(each.state), name(each.database), name(each.subject), name(each.detail)]), ''),

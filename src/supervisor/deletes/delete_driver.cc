@@ -20,13 +20,13 @@ void DeleteDriver::Submit(DeleteRequest request,
   if (!term)
     return done({DeleteOutcome::Kind::kObstacle, "the leader has changed; repeat the statement"});
   // A statement that waited in the queue would seem to its gateway like a frozen leader.
-  const bool is_submitted = ++running_ <= kStatementsAtOnce &&
-                            statements_.Submit([this, term, request = std::move(request), done] {
-                              const DeleteOutcome outcome = RunStatement(env_, *term, request);
-                              --running_;
-                              done(outcome);
-                            });
-  if (is_submitted) return;
+  const bool has_room = ++running_ <= kStatementsAtOnce;
+  auto run = [this, term, request = std::move(request), done] {
+    const DeleteOutcome outcome = RunStatement(env_, *term, request);
+    --running_;
+    done(outcome);
+  };
+  if (has_room && statements_.Submit(std::move(run))) return;
   --running_;
   done({DeleteOutcome::Kind::kWait, "too many deletes are running; repeat the statement"});
 }

@@ -123,6 +123,7 @@ model::BeginDelete EntryFor(const influxql::Delete& statement, const std::string
                             .last = statement.last,
                             .shards = std::move(shards)}};
   std::vector<std::string> names;
+  names.reserve(statement.sources.size());
   for (const auto& [text, is_pattern] : statement.sources)
     names.push_back(is_pattern ? influxql::QuotePattern(text) : text);
   if (std::ranges::none_of(statement.sources, &influxql::DeleteSource::is_pattern))
