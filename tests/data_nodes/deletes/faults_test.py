@@ -170,7 +170,7 @@ class Faults(unittest.TestCase):
                 concurrent.futures.wait(replies, chance.uniform(0.3, 1.5), concurrent.futures.FIRST_COMPLETED)
             elif moment == "after the replies":
                 concurrent.futures.wait(replies)
-            elif not (victim := watch.wait(moment, chance.randrange(4), lambda: all(each.done() for each in replies))):
+            elif not (victim := watch.wait(moment, chance.randrange(6), lambda: all(each.done() for each in replies))):
                 moment = "after the replies"
         victim = victim or chance.choice(self.nodes)
         others, backfilled = [node for node in self.nodes if node is not victim], set()

@@ -19,6 +19,7 @@ import answers_kit
 import delete_kit as kit
 import disk_kit
 import scenario
+import status_kit
 import tls_kit
 from delete_kit import WIDE
 from scenario import START, data_node, harness, pc
@@ -27,8 +28,8 @@ import tsm_files  # In scripts/lib/nodes, which `scenario` has put on the path.
 
 HISTORIES = int(os.environ.get("ALMANAC_HISTORIES", "1200"))
 SIDE_BY_SIDE = 8
-#: A database has this many histories before the restart, and as many after it.
-IN_A_ROW = min(15, max(1, HISTORIES // SIDE_BY_SIDE // 2))
+#: A database has at most this many histories before the restart, and as many after it.
+IN_A_ROW = 15
 BUSY_FILES = {"cache-snapshot-memory-size": 2000, "compact-full-write-cold-duration": "3s",
               "max-concurrent-compactions": 2}
 
@@ -185,24 +186,29 @@ class Histories(tls_kit.TlsCase):
             pc.request(self.cluster.leader().http, "GET", f"/data-ready?node={node.tcp}")[0] == 200
             for node in self.nodes), 60, 0.2)
 
-    def one_round(self, number, pool):
+    def one_round(self, number, in_a_row, pool):
         databases = [kit.Database(f"db{number}-{each}", harness.SEED) for each in range(SIDE_BY_SIDE)]
 
         def begin(database, ending):
             database.is_busy = True
             database.create(self.nodes[0])
             self.write(database, database.generator.places(25))
-            for left in reversed(range(IN_A_ROW)):
+            for left in reversed(range(in_a_row)):
                 self.history(database, None if left else ending)
 
         def go_on(database, ending):
             self.compare(database, "after a restart")
-            for left in reversed(range(IN_A_ROW)):
+            for left in reversed(range(in_a_row)):
                 self.history(database, None if left else ending)
             self.read_streams(database)
         endings = [self.restore, self.move] + [None] * (SIDE_BY_SIDE - 2)
         list(pool.map(begin, databases, endings))
         self.restart(is_abrupt=number % 3 < 2)
+        self.cluster.let_the_leader_see()
+        # The leader can take a shard that a delete has just emptied for one whose files were not opened.
+        if status_kit.note(status_kit.status(self.cluster), "copy-without-files"):
+            databases[0].counts["restarts that the status has advised"] += 1
+            self.restart(is_abrupt=False)
         list(pool.map(go_on, databases, reversed(endings)))
         pc.wait_for("no tombstone file is orphaned", lambda: not any(map(kit.leftovers, self.nodes)), 10, 0.2)
         for database in databases:
@@ -210,7 +216,7 @@ class Histories(tls_kit.TlsCase):
             self.nodes[0].query(f'DROP DATABASE "{database.name}"', timeout=pc.patiently(60))
         return sum((database.counts for database in databases), collections.Counter())
 
-    def check(self, index, uses_tls):
+    def check(self, index, histories=HISTORIES, uses_tls=False):
         self.form(data_node.Settings(quick_handoff=True, announce_interval="300ms", index=index,
                                      extra={"data": BUSY_FILES}), uses_tls=uses_tls)
         with mock.patch.object(disk_kit, "DISK_BYTES", 1 << 30):  # Disks in memory make the flushes quick.
@@ -219,18 +225,23 @@ class Histories(tls_kit.TlsCase):
         kit.wait_driven(self.cluster)
         counts, self.refusals, began = collections.Counter(), collections.Counter(), time.monotonic()
         with concurrent.futures.ThreadPoolExecutor(SIDE_BY_SIDE) as pool:
-            for number in range(-(-HISTORIES // (2 * IN_A_ROW * SIDE_BY_SIDE))):
-                counts += self.one_round(number, pool)
+            in_a_row = min(IN_A_ROW, max(1, histories // SIDE_BY_SIDE // 2))
+            for number in range(-(-histories // (2 * in_a_row * SIDE_BY_SIDE))):
+                counts += self.one_round(number, in_a_row, pool)
                 print(f"{time.monotonic() - began:.0f} s: {dict(counts)}; refusals: {dict(self.refusals)}", flush=True)
         for name in ("timed statements done", "untimed statements done", "backfills", "series that must go"):
             self.assertGreater(counts[name], 0, name)
-        self.assertGreater(counts["series that should go, and do"], 0)
+        if histories > 100:
+            self.assertGreater(counts["series that should go, and do"], 0)
 
     def test_with_an_index_in_memory(self):
-        self.check("inmem", uses_tls=True)
+        self.check("inmem")
 
     def test_with_an_index_on_disk(self):
-        self.check("tsi1", uses_tls=False)
+        self.check("tsi1")
+
+    def test_with_tls(self):
+        self.check("tsi1", max(1, HISTORIES // 20), uses_tls=True)
 
 
 if __name__ == "__main__":

@@ -397,7 +397,7 @@ class Database:
                   for field, _ in series["values"]}
         measurements = {row["name"] for row in self.chance.choice(list(ids)).query("SHOW MEASUREMENTS", self.name)}
         sure, possible = self.points.keys() - self.doubtful, {series[2] for series in self._spans}
-        # The index in memory is shared by all shards, and then a node keeps the fields in all but the last one.
+        # The index in memory is shared by all shards, so all but the last one keep the fields, without listing them.
         keeps_fields = any(node.settings.index == "inmem" and len(shards_on(node, self.name)) > 1 for node in ids)
         wrong = {"unlisted series": {place.key for place in sure} - keys,
                  "unlisted measurements": {place.measurement for place in sure} - measurements,
@@ -411,7 +411,7 @@ class Database:
         listed = measurements | {name for name, _ in fields}
         self._spans = {series: span for series, span in self._spans.items() if series[2] in listed}
         for name in self._has_floats.keys() - {name for name, field in fields if field == "v"}:
-            self._has_floats[name] = not self._has_floats[name]
+            self._has_floats[name] ^= not keeps_fields
         return "; ".join(f"{what}: {sorted(each)[:6]}" for what, each in wrong.items() if each)
 
 
