@@ -297,7 +297,7 @@ class Console(unittest.TestCase):
     def test_the_map_shows_every_fault_that_the_tool_lists(self):
         with with_consoles(1) as cluster:
             (server,) = cluster.nodes
-            server.environment["INFLUXDB_SHARDS_VERIFY_INTERVAL"] = "1s"
+            server.environment |= {"INFLUXDB_SHARDS_VERIFY_INTERVAL": "1s", "INFLUXDB_SHARDS_AUTO_REPAIR": "false"}
             first, second, third = cluster.form().join_data(3)
             homes = {"healthy": [first, second], "incomplete": [first, second], "conflicting": [first, second],
                      "under-replicated": [first, third], "unavailable": [third], "lost": [second]}

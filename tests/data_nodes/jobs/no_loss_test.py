@@ -21,6 +21,10 @@ def numbers_on(node, shard):
     return sorted(int(value) for value in node.read_shard("db", shard).values())
 
 
+BELOW_MINIMUM = ("the removal leaves 1 data node, fewer than the minimum of replicas of database db; when you add a "
+                 "data node, the leader restores the replicas")
+
+
 def post(cluster, path, **form):
     """Calls a route as the reference's influxd-ctl does, without `force`. Returns the status and the text."""
     status, headers, body = pc.request(cluster.leader().http, "POST", path, urllib.parse.urlencode(form),
@@ -68,7 +72,7 @@ class NoLoss(unittest.TestCase):
                 self.assertEqual(numbers_on(leaves, shard), list(range(1000)))
                 pc.wait_for("the queue is gone", lambda: not leaves.handoff_queues(), 150, 1)
                 status, text = post(cluster, "/remove-data", addr=leaves.tcp)
-            self.assertEqual((status, text), (204, ""))
+            self.assertEqual((status, text), (204, BELOW_MINIMUM))
             self.assertEqual(numbers_on(stays, shard), list(range(1000)))
 
     def test_remove_data_merges_what_handoff_missed(self):
@@ -76,7 +80,7 @@ class NoLoss(unittest.TestCase):
             shard, leaves, stays = with_shard(cluster, 2)
             leaves.write_shard("db", shard, lines(range(100, 200)))
             self.assertIn("Would first merge 1 shard into", cluster.must("remove-data", "-dry-run", leaves.tcp))
-            self.assertEqual(post(cluster, "/remove-data", addr=leaves.tcp), (204, ""))
+            self.assertEqual(post(cluster, "/remove-data", addr=leaves.tcp), (204, BELOW_MINIMUM))
             self.assertEqual(numbers_on(stays, shard), list(range(200)))
             pc.wait_for("the node has left", lambda: not leaves.meta_servers(), 30, 0.1)
 

@@ -33,7 +33,7 @@ class Condition:
 
 
 _SLOW_HANDOFF = Setup(handoff={"retry-interval": "8s", "retry-max-interval": "8s", "purge-interval": "9s"})
-_VERIFYING = {"verify-interval": "36s"}
+_VERIFYING = {"verify-interval": "36s", "auto-repair": "false"}
 #: A refill would end the condition before the command. `just-emptied` and `refilling` have the default.
 _UNREFILLED = Setup(shards=NO_REFILL)
 
