@@ -1,6 +1,5 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
-# The fake does not load the tombstones that a gateway writes.
 almanac_scenario(delete_histories_test SCRIPT histories_test TIMEOUT 3600 REAL all PROCESSORS 2)
 almanac_sample(real_nodes_delete_histories_test TIER release LABELS one-in:12 ENVIRONMENT ALMANAC_HISTORIES=16)
 almanac_scenario(delete_faults_test SCRIPT faults_test TIMEOUT 3600 REAL all)

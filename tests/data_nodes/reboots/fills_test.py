@@ -57,7 +57,7 @@ class Fills(gap_kit.GapCase):
     def wait_own_count(self, node, count, seconds=60):
         def has_them():
             if (found := own_count(node)) != count:
-                raise ValueError(found, self.cluster.ctl("events").stdout)
+                raise ValueError(found, *(self.cluster.ctl(verb).stdout for verb in ("events", "status", "jobs")))
             return True
         pc.wait_for(f"{node.name} has {count} points", has_them, seconds, 1)
 
@@ -143,8 +143,10 @@ class Fills(gap_kit.GapCase):
         source.start()
         (event,) = pc.wait_for("the event", lambda: self.events("points.delete"), 30)
         self.assertEqual((event["database"], "FROM" in event["detail"]), ("db", False))
-        self.cluster.let_the_leader_see()  # A fill takes no point from before the noted return of its source.
-        self.lose_queue(source, target, now_lines(30))
+        # The leader can date the delete's end and the source's return seconds late. A fill takes only later points.
+        time.sleep(8)
+        self.cluster.let_the_leader_see()
+        self.lose_queue(other, target, now_lines(30))
         self.wait_own_count(target, 30)
         self.wait_rest_reported()
         self.assertEqual((own_count(source), own_count(target)), (130, 30))
