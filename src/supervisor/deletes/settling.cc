@@ -134,7 +134,8 @@ void ReviewRecord(const DeleteEnvironment& env, store::LeaderTerm& term) {
   std::map<NodeId, Instant>& since = term.Keep<UnguardedSince>()->by_node;
   const std::map<NodeId, Instant> earlier = std::exchange(since, {});
   const Instant now = env.gaps.clock.Now();
-  for (const DataNodeReport& node : report ? report->nodes : std::vector<DataNodeReport>()) {
+  if (!report) return Commit(env, changes);
+  for (const DataNodeReport& node : report->nodes) {
     const model::NotedPort port{node.node.id, node.client_port == wire::ClientPort::kGuarded};
     if (!IsRunning(node) || std::ranges::contains(record.ports, port)) continue;
     if (!port.is_guarded)
