@@ -151,7 +151,7 @@ DataNodeParts::DataNodeParts(const server::MetaConfig& config, const DataNodeEnv
                std::bind_front(&datanode::HttpDataNodeProbe::SendLeaderHint, &probe_),
            .run_statement =
                std::bind_front(RunStatement, std::cref(observer_), std::cref(handoff_)),
-           .send_order =
+           .ask_gateway =
                [this](const std::string& address, std::string_view record, Duration patience,
                       const std::stop_token& stop) {
                  return rpc_.With(stop).OrderGateway(address, record, patience);

@@ -18,9 +18,9 @@ std::string NameShardOnNode(ShardId shard, const std::string& address) {
   return "shard " + std::to_string(shard.value()) + " on data node " + address;
 }
 
-Result<std::unique_ptr<BackupResponse>> BackupResponse::Request(const Client& client,
-                                                                const std::string& address,
-                                                                ShardId shard, std::int64_t since) {
+Result<std::unique_ptr<BackupResponse>> BackupResponse::Request(
+    const Client& client, const std::string& address, ShardId shard, std::int64_t since,
+    const std::optional<wire::data_node::ExcerptRequest>& excerpt) {
   namespace dn = wire::data_node;
   auto connection = client.Dial(address, kSilenceMax);
   if (!connection) return std::unexpected(connection.error());
@@ -28,8 +28,9 @@ Result<std::unique_ptr<BackupResponse>> BackupResponse::Request(const Client& cl
   const Instant began = client.clock().Now();
   const Status sent =
       (*connection)
-          ->Write(dn::kHeaderByte + dn::EncodeRequest(dn::BackupShardRequest{shard, since}),
-                  kSilenceMax);
+          ->Write(
+              dn::kHeaderByte + dn::EncodeRequest(dn::BackupShardRequest{shard, since, excerpt}),
+              kSilenceMax);
   if (!sent) return std::unexpected(sent.error());
   auto response = std::make_unique<BackupResponse>();
   response->connection_ = std::move(*connection);

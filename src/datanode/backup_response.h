@@ -7,8 +7,8 @@
 #pragma once
 
 #include <cstdint>
-#include <limits>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -20,8 +20,7 @@
 
 namespace almanac::datanode {
 
-/// A value for `since` that is so late that the response contains no file.
-inline constexpr std::int64_t kSinceNever = std::numeric_limits<std::int64_t>::max();
+using wire::data_node::kSinceNever;
 
 /// Returns a phrase such as "shard 7 on data node a:8088".
 [[nodiscard]] std::string NameShardOnNode(ShardId shard, const std::string& address);
@@ -31,10 +30,9 @@ inline constexpr std::int64_t kSinceNever = std::numeric_limits<std::int64_t>::m
 class BackupResponse final : public tsm::Source {
  public:
   /// Sends the request. Returns null if the node closes the connection without sending a byte.
-  [[nodiscard]] static Result<std::unique_ptr<BackupResponse>> Request(const Client& client,
-                                                                       const std::string& address,
-                                                                       ShardId shard,
-                                                                       std::int64_t since);
+  [[nodiscard]] static Result<std::unique_ptr<BackupResponse>> Request(
+      const Client& client, const std::string& address, ShardId shard, std::int64_t since,
+      const std::optional<wire::data_node::ExcerptRequest>& excerpt = std::nullopt);
 
   [[nodiscard]] Result<std::size_t> Read(std::span<char> out) override;
   /// Reads to the end, so that the node logs no broken connection. Returns the TSM files, and

@@ -110,8 +110,7 @@ class Client final : public DataNodeRpc {
   /// run the statement. kRejected: the statement has failed.
   [[nodiscard]] Status RunDelete(const std::string& address, const std::string& database,
                                  const std::string& statement, Duration patience) const;
-  /// Sends a record of wire/delete_orders.h to the node's gateway, and returns the answer's
-  /// message.
+  /// Sends a record that only the node's gateway knows, and returns the answer's message.
   [[nodiscard]] Result<std::string> OrderGateway(const std::string& address,
                                                  std::string_view record, Duration patience) const {
     return Ask(address, record, patience, Failures::kPlain);

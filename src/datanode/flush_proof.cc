@@ -31,7 +31,8 @@ class FlushProof {
   /// Repeats the request while the node closes the connection without a byte.
   [[nodiscard]] ResponseResult Request(std::int64_t since) const {
     for (std::optional<Deadline> deadline;;) {
-      auto response = BackupResponse::Request(client_, address_, shard_, since);
+      auto response = BackupResponse::Request(
+          client_, address_, shard_, since, since == kSinceNever ? std::nullopt : options_.excerpt);
       if (!response || *response) return response;
       if (!deadline) deadline = client_.clock().Now() + options_.flush_patience;
       const bool is_last = client_.clock().Now() >= *deadline;

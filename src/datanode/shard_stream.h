@@ -67,6 +67,8 @@ struct StreamOptions {
   bool confirms_end = true;
   /// Gets the name and tombstones of a file that `since` has left out. Its error ends the stream.
   std::function<Status(ShardFile)> on_lone_tombstone = nullptr;
+  /// If set, a gateway sends excerpts (tsm/excerpt.h) in place of the files.
+  std::optional<wire::data_node::ExcerptRequest> excerpt{};
 };
 
 /// As a Source it yields the bytes of the current file. Thread-compatible.

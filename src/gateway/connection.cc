@@ -22,7 +22,7 @@ constexpr std::chrono::milliseconds kStreamTick{250};
 Connection::Connection(const ConnectionEnvironment& env, UniqueFd socket, const Task& on_ready)
     : env_(env),
       on_ready_(on_ready),
-      conversation_(env.shared),
+      conversation_(env.shared, on_ready),
       asker_(env.loop, std::move(socket), env.tls, on_ready),
       node_(std::make_unique<Channel>(env.loop, env.node, on_ready)),
       opening_timer_(env.loop.RunAt(env.loop.clock().Now() + kFirstByteTimeout, [this, on_ready] {
@@ -103,6 +103,7 @@ std::span<char> Connection::ReadBuffer() const {
 bool Connection::ServeAsker() {
   const bool has_sent =
       conversation_.has_bytes_for_asker() && asker_.Send(conversation_.to_asker());
+  if (has_sent && conversation_.awaits() == Awaits::kFiles) conversation_.Resume();
   if (!conversation_.wants_asker()) return has_sent;
   // What follows a request is kept outside the budget, so only a relay reads much at once.
   const std::span<char> buffer = conversation_.awaits() != Awaits::kRequest

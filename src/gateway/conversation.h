@@ -10,10 +10,12 @@
 // an asker that has got no byte of the reply tries another owner.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "gateway/exchanges/exchange.h"
 
@@ -23,7 +25,8 @@ namespace almanac::gateway {
 class Conversation {
  public:
   /// `shared` must outlive this object.
-  explicit Conversation(SharedState& shared) : line_{shared} {}
+  explicit Conversation(SharedState& shared, std::function<void()> wake = nullptr)
+      : line_{shared, std::move(wake)} {}
 
   void FromAsker(std::string_view bytes);
   void FromNode(std::string_view bytes);

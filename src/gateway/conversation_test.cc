@@ -67,7 +67,7 @@ class GatewayConversation : public ::testing::Test {
   }
   /// Opens a connection, and returns what the node gets of `request`.
   std::string Open(const std::string& request) {
-    all_.emplace_back(shared_);
+    all_.emplace_back(shared_, [this] { last().Resume(); });
     EXPECT_EQ(Ask("\x02"), "\x02");
     return Ask(request);
   }
@@ -99,6 +99,50 @@ std::string WriteOf(const std::vector<std::string>& points) {
   std::string message = "\x08\xac\x02";
   for (const std::string& point : points) message += TextField(2, point);
   return RecordOf(1, message + TextField(3, "db"));
+}
+
+TEST_F(GatewayConversation, PointsAreLoggedOnlyWhileTheirShardIsBehind) {
+  const std::string write = WriteOf({PointAt(kEpochSeconds + 2, 7), PointAt(kEpochSeconds - 1, 1)});
+  EXPECT_EQ(Open(write), write);
+  EXPECT_TRUE(shared_.deliveries.Answer({}, clock_.Now()).shards.empty());
+  Judge({{ShardId(300)}, {ShardId(300)}});
+  EXPECT_EQ(Ask(write), write);
+  EXPECT_EQ(Open(EncodeQuestion(wire::DeliveriesQuestion{ShardId(300)})), "");
+  EXPECT_EQ(wire::DecodeDeliveriesAnswer(Answer("").substr(9)).value().ids,
+            std::vector({wire::PointId(DigestOf("m,host=a"), 2'000'000'007),
+                         wire::PointId(DigestOf("m,host=a"), -999'999'999)}));
+}
+
+TEST_F(GatewayConversation, AnExcerptFollowsTheNodesFlushOrElseTheNodeStreams) {
+  using wire::data_node::BackupShardRequest;
+  const std::string request =
+      EncodeRequest(BackupShardRequest{ShardId(3), 0, {{"db", "rp", 1, 2}}});
+  const std::string flush =
+      EncodeRequest(BackupShardRequest{ShardId(3), wire::data_node::kSinceNever});
+  PieceTaker take;
+  shared_.open_excerpt = [&](const auto&) { return [&](const PieceTaker& each) { take = each; }; };
+  const auto give = [&](Result<std::string> piece) {
+    std::exchange(take, nullptr)(std::move(piece));
+    return Drain(last().to_node());
+  };
+  EXPECT_EQ(Open(request), "");
+  EXPECT_EQ(give(Fail(ErrorCode::kNotFound, "")), request);
+  EXPECT_EQ(Answer("all files", Ending::kClose), "all files");
+
+  EXPECT_EQ(Open(request), "");
+  EXPECT_EQ(give("head"), flush);
+  EXPECT_EQ(Answer("", Ending::kClose), "") << "the node cannot flush";
+  EXPECT_EQ(last().ending(), Ending::kClose);
+
+  for (const bool fails : {false, true}) {
+    EXPECT_EQ(Open(request), "");
+    EXPECT_EQ(give("head"), flush);
+    EXPECT_EQ(Answer("no files", Ending::kClose), "head");
+    give("files");
+    EXPECT_EQ(Answer(""), "files");
+    give(fails ? Result<std::string>(Fail(ErrorCode::kCorrupt, "")) : "");
+    EXPECT_EQ(last().ending(), fails ? Ending::kReset : Ending::kClose);
+  }
 }
 
 TEST_F(GatewayConversation, MetricsWaitForTheEndOfTheirRequest) {

@@ -24,6 +24,7 @@ Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, 
     : options_(std::move(options)),
       loop_(loop),
       shared_{loop.clock(), ReadGate(options_.first_start), AwaitedDeletes(options_.first_start)},
+      excerpts_(loop, files, options_.config.directories.at(0)),
       buffer_(kReadBufferBytes),
       handshakes_("handshake", std::clamp(std::thread::hardware_concurrency(), 1U, kHandshakersMax),
                   2 * kGatewayConnectionsMax),
@@ -44,6 +45,7 @@ Gateway::Gateway(GatewayOptions options, EventLoop& loop, http::Sender& sender, 
                std::bind_front(&Gateway::BarDropped, this)}),
       clients_(options_.clients, options_.config, sender, routes_, shared_) {
   shared_.traffic.on_lift = [this] { loop_.Post([this] { AdvanceAll(); }); };
+  shared_.open_excerpt = std::bind_front(&ExcerptDesk::Open, &excerpts_);
   shared_.take_order = [this](std::string_view message, std::function<void(std::string)> reply) {
     orders_.Take(message, [this, reply = std::move(reply)](const wire::DeleteAnswer& answer) {
       reply(EncodeAnswer(answer));
@@ -65,7 +67,10 @@ void Gateway::Start() {
 }
 
 void Gateway::FollowNode() {
-  if (!shared_.gate.is_listening()) routes_.NoteNodeEnd();
+  if (!shared_.gate.is_listening()) {
+    routes_.NoteNodeEnd();
+    shared_.deliveries = {};
+  }
   UpdateListeners();
   poller_.Update();
   AdvanceAll();

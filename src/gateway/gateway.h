@@ -19,6 +19,7 @@
 #include "gateway/deletes/order_desk.h"
 #include "gateway/disk_watch.h"
 #include "gateway/down_watch.h"
+#include "gateway/fills/excerpt_desk.h"
 #include "gateway/node_watch.h"
 #include "gateway/verdict_poller.h"
 
@@ -66,6 +67,7 @@ class Gateway {
   const GatewayOptions options_;
   EventLoop& loop_;
   SharedState shared_;
+  ExcerptDesk excerpts_;
   std::vector<char> buffer_;
   WorkerPool handshakes_;
   const ConnectionEnvironment environment_;

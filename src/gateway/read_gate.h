@@ -6,6 +6,7 @@
 // Layer: gateway. Pure.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -69,6 +70,11 @@ class ReadGate {
   /// Null if there is none, or it has expired.
   [[nodiscard]] const ReadVerdict* VerdictAt(Instant now) const {
     return now < asked_at_ + kVerdictLife ? &verdict_ : nullptr;
+  }
+
+  /// Whether handoff for the shard may be arriving.
+  [[nodiscard]] bool MayLackPoints(ShardId shard, Instant now) const {
+    return now >= overdue_at_ || std::ranges::binary_search(verdict_.behind, shard);
   }
 
   [[nodiscard]] Admission Admit(const ReadRequest& request, Instant now) {

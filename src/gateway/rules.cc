@@ -116,9 +116,10 @@ Handling HandlingOf(std::uint8_t request_type) {
   // kMapType, the node closes the connection.
   const bool shares_pool = request_type % 2 == 1 && request_type > 1 &&
                            request_type < static_cast<std::uint8_t>(ReadKind::kMapType);
-  const bool is_order =
-      request_type == std::to_underlying(wire::data_node::RecordType::kDeleteOrder);
-  return shares_pool || is_order ? Handling::kPass : Handling::kRelay;
+  using enum wire::data_node::RecordType;
+  const bool is_for_gateway = request_type == std::to_underlying(kDeleteOrder) ||
+                              request_type == std::to_underlying(kDeliveries);
+  return shares_pool || is_for_gateway ? Handling::kPass : Handling::kRelay;
 }
 
 ValueType ImpliedType(std::string_view expression) {

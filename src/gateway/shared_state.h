@@ -18,8 +18,10 @@
 #include "base/clock.h"
 #include "gateway/byte_queue.h"
 #include "gateway/deletes/awaited_deletes.h"
+#include "gateway/fills/delivery_log.h"
 #include "gateway/read_gate.h"
 #include "gateway/traffic.h"
+#include "wire/data_node_codec.h"
 
 namespace almanac::gateway {
 
@@ -54,6 +56,10 @@ struct ClientCounters {
 inline constexpr std::size_t kQueuedBytesMax = std::size_t{12} << 20U;
 inline constexpr std::size_t kLargeMessagesBytesMax = std::size_t{8} << 20U;
 
+/// It runs once for each call of a PieceReader, later and on the loop. The last piece is empty.
+using PieceTaker = std::function<void(Result<std::string>)>;
+using PieceReader = std::function<void(const PieceTaker&)>;
+
 /// Confined to the gateway's loop.
 struct SharedState {
   const Clock& clock;
@@ -62,6 +68,9 @@ struct SharedState {
   Traffic traffic{clock};
   /// Takes the message of a wire::DeleteOrder, and a function for the record that answers it.
   std::function<void(std::string_view, std::function<void(std::string)>)> take_order = nullptr;
+  /// As ExcerptDesk::Open().
+  std::function<PieceReader(const wire::data_node::BackupShardRequest&)> open_excerpt = nullptr;
+  DeliveryLog deliveries{};  ///< To the node's present process.
   Budget queues{kQueuedBytesMax};
   Budget large_messages{kLargeMessagesBytesMax};
 

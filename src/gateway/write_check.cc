@@ -23,8 +23,10 @@ constexpr std::size_t kPointLengthBytes = 4;
 constexpr std::size_t kSmallWriteBytesMax = 4096;
 constexpr std::size_t kVarintBytesMax = 10;
 constexpr std::uint64_t kDatabaseBytesMax = 255;
+constexpr std::uint64_t kSeriesKeyBytesMax = 65'535;
 
-bool IsNodeTime(std::string_view text) {
+/// Nothing unless a node can have sent it.
+std::optional<std::int64_t> ParseNodeTime(std::string_view text) {
   constexpr std::int64_t kSecond = 1'000'000'000;
   using Time = std::pair<std::int64_t, std::int64_t>;
   using Limits = std::numeric_limits<std::int64_t>;
@@ -33,8 +35,13 @@ bool IsNodeTime(std::string_view text) {
   constexpr Time kLast{Limits::max() / kSecond, Limits::max() % kSecond - 1};
   const Time time{BigEndianNumber(text.substr(1, 8)) - std::uint64_t{kYearOneToEpochSeconds},
                   BigEndianNumber(text.substr(9, 4))};
-  return text.front() == (text.size() == kGoTimeBytes ? 1 : 2) && time.second < kSecond &&
-         time >= kFirst && time <= kLast;
+  if (text.front() != (text.size() == kGoTimeBytes ? 1 : 2) || time.second >= kSecond ||
+      time < kFirst || time > kLast) {
+    return std::nullopt;
+  }
+  // The product alone can lie below the lowest time.
+  return static_cast<std::int64_t>(static_cast<std::uint64_t>(time.first) * kSecond +
+                                   static_cast<std::uint64_t>(time.second));
 }
 
 /// The write as a handoff queue stores it: its length, the shard, and each point with its length.
@@ -150,7 +157,10 @@ void WriteCheck::EndPart(std::string_view text) {
     return Expect(type == 0 ? Part::kNumber : Part::kLength);
   }
   if (part_ == Part::kNumber) {
-    if (field_ == 1) shard_ = ShardId(number);
+    if (field_ == 1) {
+      shard_ = ShardId(number);
+      reports_points_ = wants_points && wants_points(shard_);
+    }
     return Expect(Part::kTag);
   }
   if (field_ == 3 && number > 0 && number <= std::min(record_left_, kDatabaseBytesMax))
@@ -163,13 +173,22 @@ void WriteCheck::EndPart(std::string_view text) {
 
 void WriteCheck::EndPointPart(std::string_view text) {
   if (part_ == Part::kTime) {
-    is_damaged_ = !IsNodeTime(text);
+    const std::optional<std::int64_t> time = ParseNodeTime(text);
+    is_damaged_ = !time;
+    if (time && series_) on_point(*series_, *time);
     return Expect(Part::kTag);
+  }
+  if (part_ == Part::kKey) {
+    series_ = DigestOf(text);
+    return Expect(Part::kFieldsLength, kPointLengthBytes);
   }
   const std::uint64_t length = BigEndianNumber(text);
   if (part_ == Part::kKeyLength) {
     is_damaged_ = length + kPointLengthBytes > point_left_;
     point_left_ -= length + kPointLengthBytes;
+    series_.reset();
+    if (reports_points_ && length > 0 && length <= kSeriesKeyBytesMax)
+      return Expect(Part::kKey, length);
     return Expect(Part::kFieldsLength, kPointLengthBytes, length);
   }
   const std::uint64_t time_bytes = point_left_ - length;

@@ -7,14 +7,17 @@
 // Layer: gateway. Pure.
 //
 // It checks a point's lengths and its time, which comes last and so shows nearly every cut. It
-// reads neither keys nor fields, because it must accept whatever a healthy node sends.
+// checks neither keys nor fields, because it must accept whatever a healthy node sends.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "base/digest.h"
 #include "base/strong_id.h"
 
 namespace almanac::gateway {
@@ -36,6 +39,10 @@ class WriteCheck {
   [[nodiscard]] ShardId shard() const { return shard_; }
   [[nodiscard]] const std::string& database() const { return database_; }
 
+  /// It is asked once for each write whether `on_point` shall get the write's points.
+  std::function<bool(ShardId)> wants_points = nullptr;
+  std::function<void(Digest series, std::int64_t time)> on_point = nullptr;
+
  private:
   enum class Part : std::uint8_t {
     kHead,
@@ -43,6 +50,7 @@ class WriteCheck {
     kNumber,
     kLength,
     kKeyLength,
+    kKey,
     kFieldsLength,
     kTime,
     kDatabase,
@@ -69,6 +77,8 @@ class WriteCheck {
   ShardId shard_;
   std::string database_;
   bool is_damaged_ = false;
+  bool reports_points_ = false;
+  std::optional<Digest> series_;  ///< Of the present point, if it is reported.
 };
 
 }  // namespace almanac::gateway

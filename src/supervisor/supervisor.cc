@@ -19,7 +19,7 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
     : store_(effects.store),
       clock_(effects.clock),
       send_leader_hint_(effects.send_leader_hint),
-      drives_deletes_(effects.send_order != nullptr),
+      drives_deletes_(effects.ask_gateway != nullptr),
       terms_(effects.store, effects.clock),
       job_store_(effects.store, terms_, effects.clock),
       inference_(WatchesActivity(config)),
@@ -50,16 +50,16 @@ Supervisor::Supervisor(const server::ShardsConfig& config, Duration step_down_ti
       disks_(config.auto_refill, {job_store_, census_, ledger_, effects.nodes, effects.disks,
                                   effects.clock, effects.random, effects.stop}),
       verdicts_(effects.store, terms_, census_, effects.clock),
-      delete_driver_({EnvironmentOfGaps(config, effects), effects.send_order,
-                      [this, &store = effects.store, await_polls = effects.await_polls](
-                          const model::Command& command, const model::Origin& origin) {
-                        return store::ExecuteAndWait(store, clock_, command, origin)
-                            .transform([&](const store::Executed& done) {
-                              if (await_polls &&
-                                  TypeNumber(command) == model::DropEverywhere::kType)
-                                await_polls(done.index);
-                            });
-                      }}),
+      delete_driver_(
+          {EnvironmentOfGaps(config, effects), [this] { static_cast<void>(census_.Refresh()); },
+           [this, &store = effects.store, await_polls = effects.await_polls](
+               const model::Command& command, const model::Origin& origin) {
+             return store::ExecuteAndWait(store, clock_, command, origin)
+                 .transform([&](const store::Executed& done) {
+                   if (await_polls && TypeNumber(command) == model::DropEverywhere::kType)
+                     await_polls(done.index);
+                 });
+           }}),
       observer_(effects.store, terms_, census_, effects.background, effects.clock),
       first_report_(effects.background, effects.clock) {
   if (effects.run_statement) gaps_.emplace(EnvironmentOfGaps(config, effects));
@@ -75,7 +75,9 @@ gaps::GapEnvironment Supervisor::EnvironmentOfGaps(const server::ShardsConfig& c
           std::bind_front(&Census::AbsenceSince, &census_),
           effects.run_statement,
           config.auto_repair != false && WatchesActivity(config),
-          config.auto_recompute};
+          config.auto_recompute,
+          effects.ask_gateway,
+          config.move_grace};
 }
 
 // A round of the census waits seconds for a silent node. Only a report of the present term is

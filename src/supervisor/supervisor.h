@@ -20,7 +20,7 @@
 #include "supervisor/census/census.h"
 #include "supervisor/deletes/delete_driver.h"
 #include "supervisor/disks/return_watch.h"
-#include "supervisor/gaps/gap_mender.h"
+#include "supervisor/gaps/driver/gap_mender.h"
 #include "supervisor/gateways/leader_hints.h"
 #include "supervisor/gateways/verdict_desk.h"
 #include "supervisor/jobs/driver/job_driver.h"
@@ -54,7 +54,7 @@ struct SupervisorEffects {
   SendLeaderHint send_leader_hint = nullptr;
   /// Without it, no gap is recorded or closed.
   gaps::StatementRunner run_statement = nullptr;
-  supervisor::deletes::OrderSender send_order = nullptr;  ///< Without it, no delete is driven.
+  gaps::GatewayAsker ask_gateway = nullptr;  ///< Without it, no delete is driven.
   /// Waits briefly until the data nodes have that metadata. Optional.
   std::function<void(MetaIndex)> await_polls = nullptr;
   std::stop_token stop{};  ///< Interrupts the calls to data nodes.

@@ -1,7 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 almanac_library(tsm
-  SOURCES block.cc block_decoder.cc block_finder.cc copy_digest.cc file_reader.cc file_writer.cc index_reader.cc packed_index.cc
+  SOURCES block.cc block_decoder.cc block_finder.cc copy_digest.cc excerpt.cc file_reader.cc file_writer.cc index_reader.cc packed_index.cc
           stream.cc tar.cc tombstones.cc
   DEPS almanac_base
   PRIVATE_DEPS PkgConfig::deflate PkgConfig::snappy PkgConfig::xxhash ZLIB::ZLIB)

@@ -72,18 +72,7 @@ Status FileWriter::Flush() {
 
 Status FileWriter::EndKey() {
   if (entries_.empty()) return {};
-  Store(static_cast<std::uint16_t>(key_.size()), &index_);
-  index_ += key_;
-  index_.push_back(static_cast<char>(type_));
-  Store(static_cast<std::uint16_t>(entries_.size()), &index_);
-  std::ranges::sort(entries_, {},
-                    [](const Entry& entry) { return std::pair(entry.times.first, entry.offset); });
-  for (const Entry& entry : entries_) {
-    StoreTime(entry.times.first, &index_);
-    StoreTime(entry.times.last, &index_);
-    Store(entry.offset, &index_);
-    Store(entry.size, &index_);
-  }
+  AppendIndexKey(key_, type_, entries_, &index_);
   entries_.clear();
   if (index_spool_ == nullptr || index_.size() < kHeldIndexBytesMax) return {};
   Status written = index_spool_->WriteAt(spooled_, index_);

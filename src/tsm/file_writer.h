@@ -15,6 +15,7 @@
 #include "base/os/file_system.h"
 #include "tsm/block.h"
 #include "tsm/file_reader.h"
+#include "tsm/index_reader.h"
 #include "tsm/stream.h"
 #include "tsm/tombstones.h"
 
@@ -38,11 +39,6 @@ class FileWriter {
   [[nodiscard]] Result<std::uint64_t> Finish();
 
  private:
-  struct Entry {
-    TimeRange times;
-    std::uint64_t offset = 0;
-    std::uint32_t size = 0;
-  };
   [[nodiscard]] Status EndKey();
   [[nodiscard]] Status Flush();
 
@@ -54,7 +50,7 @@ class FileWriter {
   std::string index_;
   std::string key_;
   ValueType type_ = ValueType::kFloat;
-  std::vector<Entry> entries_;
+  std::vector<IndexEntry> entries_;
   std::string encoded_;
 };
 

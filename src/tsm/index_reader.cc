@@ -74,6 +74,41 @@ Result<Block> IndexReader::BlockOf(const IndexEntry& entry, std::string_view byt
   return block;
 }
 
+Generator<const IndexReader*> KeysOf(File& file) {
+  const Result<std::uint64_t> size = file.Size();
+  const auto offset = size.and_then([&](std::uint64_t bytes) {
+    std::string footer(kFooterBytes, '\0');
+    FileSource end(file, bytes - std::min(bytes, kFooterBytes));
+    return ReadExactly(end, footer).and_then([&] { return ParseFooter(footer, bytes); });
+  });
+  if (!offset) {
+    co_yield std::unexpected(offset.error());
+    co_return;
+  }
+  FileSource source(file, *offset);
+  IndexReader index(SectionReader(source, *size - *offset), *offset);
+  Result<bool> has_key = index.Next();
+  for (; has_key.value_or(false); has_key = index.Next()) co_yield &index;
+  if (!has_key) co_yield std::unexpected(has_key.error());
+}
+
+void AppendIndexKey(std::string_view key, ValueType type, std::span<IndexEntry> entries,
+                    std::string* index) {
+  Store(static_cast<std::uint16_t>(key.size()), index);
+  *index += key;
+  index->push_back(static_cast<char>(type));
+  Store(static_cast<std::uint16_t>(entries.size()), index);
+  std::ranges::sort(entries, {}, [](const IndexEntry& entry) {
+    return std::pair(entry.times.first, entry.offset);
+  });
+  for (const IndexEntry& entry : entries) {
+    StoreTime(entry.times.first, index);
+    StoreTime(entry.times.last, index);
+    Store(entry.offset, index);
+    Store(entry.size, index);
+  }
+}
+
 Status ReadFileHeader(SectionReader& blocks) {
   const Result<std::string_view> header = blocks.Take(kFileHeader.size());
   if (!header) return std::unexpected(header.error());

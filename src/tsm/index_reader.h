@@ -9,6 +9,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <generator>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -22,6 +24,10 @@
 namespace almanac::tsm {
 
 inline constexpr std::size_t kIndexEntryBytes = 28;
+
+/// With the default allocator, GCC warns of a mismatch between the library's `new` and `delete`.
+template <typename T>
+using Generator = std::generator<Result<T>, void, std::allocator<char>>;
 
 struct IndexEntry {
   TimeRange times;
@@ -58,6 +64,12 @@ class IndexReader {
   ValueType type_ = ValueType::kFloat;
   std::vector<IndexEntry> entries_;
 };
+
+/// Yields the reader at each key of the file. An error is the last result.
+[[nodiscard]] Generator<const IndexReader*> KeysOf(File& file);
+/// Appends one key of an index. It sorts the entries by time.
+void AppendIndexKey(std::string_view key, ValueType type, std::span<IndexEntry> entries,
+                    std::string* index);
 
 /// Reads the first bytes of a file; kCorrupt unless they are kFileHeader.
 [[nodiscard]] Status ReadFileHeader(SectionReader& blocks);

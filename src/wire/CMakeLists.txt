@@ -4,7 +4,7 @@ almanac_library(wire
   SOURCES gateway_protocol.cc protobuf/backward_writer.cc command_codec.cc data_codec.cc schema/data_conversions.cc data_node_codec.cc
           data_reader.cc entry_codec.cc protobuf/field_reader.cc protobuf/layout.cc response_codec.cc
           snapshot_decoder.cc snapshot_encoder.cc protobuf/value.cc backup_codec.cc
-          delta_decoder.cc delta_encoder.cc point_codec.cc delete_orders.cc
+          delta_decoder.cc delta_encoder.cc point_codec.cc delete_orders.cc deliveries.cc
   DEPS almanac_base almanac_model)
 # In larger units, the helpers of the entry and snapshot codecs have colliding names.
 set_target_properties(almanac_wire PROPERTIES UNITY_BUILD_BATCH_SIZE 8)

@@ -74,6 +74,9 @@ Result<TaskStatementAnswer> DecodeTaskStatementAnswer(std::string_view message) 
   return DecodeAs<TaskStatementAnswer>(message, "list of queries");
 }
 
+Result<BackupShardRequest> DecodeBackupShardRequest(std::string_view message) {
+  return DecodeAs<BackupShardRequest>(message, "backup shard request");
+}
 Result<StatementRequest> DecodeStatementRequest(std::string_view message) {
   return DecodeAs<StatementRequest>(message, "statement");
 }

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -37,7 +38,8 @@ enum class RecordType : std::uint8_t {
   kJoinCluster = 39,
   kLeaveCluster = 41,
   kRemoveHintedHandoff = 43,
-  kDeleteOrder = 101,  ///< Only a gateway knows it; see delete_orders.h.
+  kDeleteOrder = 101,  ///< Only a gateway knows these two; see delete_orders.h and deliveries.h.
+  kDeliveries = 103,
 };
 [[nodiscard]] constexpr std::uint8_t AnswerType(RecordType request) {
   return static_cast<std::uint8_t>(static_cast<std::uint8_t>(request) + 1);
@@ -124,11 +126,24 @@ struct MapTypeAnswer {
   std::uint64_t type = kUnknown;
 };
 
+/// Asks a gateway to leave out the blocks that have no value of these times. A node ignores it.
+struct ExcerptRequest {
+  std::string database{};
+  std::string policy{};
+  std::int64_t first = 0;
+  std::int64_t last = 0;
+  friend bool operator==(const ExcerptRequest&, const ExcerptRequest&) = default;
+};
+
+/// A value for `since` that is so late that the response contains no file.
+inline constexpr std::int64_t kSinceNever = std::numeric_limits<std::int64_t>::max();
+
 /// Answered by the shard's bytes and the connection's end, without a record.
 struct BackupShardRequest {
   ShardId shard;
   /// Only files modified after this time, in Unix nanoseconds, are sent.
   std::optional<std::int64_t> since;
+  std::optional<ExcerptRequest> excerpt{};
   friend bool operator==(const BackupShardRequest&, const BackupShardRequest&) = default;
 };
 
@@ -216,6 +231,7 @@ struct PlainAnswer {
 [[nodiscard]] Result<TaskStatementAnswer> DecodeTaskStatementAnswer(std::string_view message);
 [[nodiscard]] Result<WriteShardAnswer> DecodeWriteShardAnswer(std::string_view message);
 [[nodiscard]] Result<StatementRequest> DecodeStatementRequest(std::string_view message);
+[[nodiscard]] Result<BackupShardRequest> DecodeBackupShardRequest(std::string_view message);
 [[nodiscard]] Result<PlainAnswer> DecodePlainAnswer(std::string_view message);
 
 }  // namespace almanac::wire::data_node

@@ -5,6 +5,8 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include <cerrno>
+
 namespace almanac {
 
 std::optional<DiskSpace> MeasureDisk(const std::string& path) {
@@ -16,6 +18,14 @@ std::optional<DiskSpace> MeasureDisk(const std::string& path) {
   const DiskSpace space{(disk.f_blocks - disk.f_bfree + disk.f_bavail) * disk.f_frsize,
                         lacks_inodes ? 0 : disk.f_bavail * disk.f_frsize, file.st_dev};
   return space.is_valid() ? std::optional(space) : std::nullopt;
+}
+
+Result<WallTime> ModificationTime(const std::string& path) {
+  struct stat file = {};
+  if (::stat(path.c_str(), &file) == 0)
+    return WallTime{file.st_mtim.tv_sec * 1'000'000'000 + file.st_mtim.tv_nsec};
+  return Fail(errno == ENOENT ? ErrorCode::kNotFound : ErrorCode::kUnavailable,
+              "cannot read the time of " + path);
 }
 
 }  // namespace almanac

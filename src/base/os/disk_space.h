@@ -1,7 +1,7 @@
 // Copyright The Almanac Authors.
 // SPDX-License-Identifier: Apache-2.0
 //
-// The size and the free space of a file system.
+// The size and the free space of a file system, and the time of a file.
 //
 // Layer: base.
 #pragma once
@@ -9,6 +9,9 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+
+#include "base/clock.h"
+#include "base/error.h"
 
 namespace almanac {
 
@@ -26,5 +29,8 @@ struct DiskSpace {
 /// Nothing if the path is missing, or its file system reports no size. `file_system` is the device,
 /// which is unique only on this host. It can block on a sick disk.
 [[nodiscard]] std::optional<DiskSpace> MeasureDisk(const std::string& path);
+
+/// kNotFound if the path is missing.
+[[nodiscard]] Result<WallTime> ModificationTime(const std::string& path);
 
 }  // namespace almanac

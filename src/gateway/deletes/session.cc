@@ -148,10 +148,7 @@ std::string Session::DirectoryOf(const wire::OrderedShard& shard, bool of_log) c
 }
 
 Result<bool> Session::HasDirectory(const wire::OrderedShard& shard) const {
-  // A node creates no shard with such a name, and an order must not lead out of its directory.
-  for (const std::string& name : {order_.database, shard.policy}) {
-    if (name.empty() || name == ".." || name.contains('/') || name.contains('\0')) return false;
-  }
+  if (!ShardPathOf(order_.database, shard.policy, shard.id)) return false;
   return env_.files.Stat(DirectoryOf(shard)).transform([](const FileStatus& status) {
     return status.kind != FileKind::kNone;
   });

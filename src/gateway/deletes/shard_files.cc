@@ -26,6 +26,15 @@ Status UnlessMissing(const Status& status) {
 
 }  // namespace
 
+std::optional<std::string> ShardPathOf(const std::string& database, const std::string& policy,
+                                       ShardId shard) {
+  for (const std::string& name : {database, policy}) {
+    if (name.empty() || name == ".." || name.contains('/') || name.contains('\0'))
+      return std::nullopt;
+  }
+  return database + "/" + policy + "/" + std::to_string(shard.value());
+}
+
 Result<std::set<tsm::FileName>> ShardFiles::List() const {
   return files_.List(directory_).transform([](const std::vector<DirectoryEntry>& entries) {
     std::set<tsm::FileName> names;
@@ -45,20 +54,13 @@ Result<std::string> ShardFiles::ReadTombstones(tsm::FileName file) const {
 Status ShardFiles::ReadIndex(const tsm::FileName& file, const Selection& selection,
                              const std::function<void(const tsm::IndexReader&)>& visit) const {
   const auto opened = files_.Open(JoinPath(directory_, FormatFileName(file)), OpenMode::kRead);
-  const auto size = opened.and_then([](const auto& each) { return each->Size(); });
-  const auto offset = size.and_then([&](std::uint64_t bytes) {
-    std::string footer(tsm::kFooterBytes, '\0');
-    tsm::FileSource end(**opened, bytes - std::min(bytes, tsm::kFooterBytes));
-    return ReadExactly(end, footer).and_then([&] { return tsm::ParseFooter(footer, bytes); });
-  });
-  if (!offset) return std::unexpected(offset.error());
-  tsm::FileSource source(**opened, *offset);
-  for (tsm::IndexReader index(tsm::SectionReader(source, *size - *offset), *offset);;
-       visit(index)) {
-    const Result<bool> has_key = index.Next();
-    if (!has_key) return Annotate(has_key.error(), (*opened)->path());
-    if (!*has_key || selection.IsBefore(index.key())) return {};
+  if (!opened) return std::unexpected(opened.error());
+  for (const Result<const tsm::IndexReader*>& index : tsm::KeysOf(**opened)) {
+    if (!index) return Annotate(index.error(), (*opened)->path());
+    if (selection.IsBefore((*index)->key())) break;
+    visit(**index);
   }
+  return {};
 }
 
 Result<bool> ShardFiles::HasMisorderedSeries(const Selection& selection) const {

@@ -15,12 +15,18 @@
 #include <vector>
 
 #include "base/os/file_system.h"
+#include "base/strong_id.h"
 #include "gateway/deletes/selection.h"
 #include "tsm/index_reader.h"
 #include "tsm/tar.h"
 #include "tsm/tombstones.h"
 
 namespace almanac::gateway {
+
+/// A shard's directory below `[data] dir`. Nothing for a name that a node would not create, so that
+/// no request leads out of that directory.
+[[nodiscard]] std::optional<std::string> ShardPathOf(const std::string& database,
+                                                     const std::string& policy, ShardId shard);
 
 /// What a delete must add to the tombstones of one TSM file.
 struct FileErasure {
@@ -40,6 +46,8 @@ class ShardFiles {
 
   /// The TSM files and the tombstone files.
   [[nodiscard]] Result<std::set<tsm::FileName>> List() const;
+  /// Empty if the file has none.
+  [[nodiscard]] Result<std::string> ReadTombstones(tsm::FileName file) const;
   /// Calls `visit` for each selected key that has points, with the blocks that still have some.
   using KeyVisitor = std::function<void(std::string_view key, const std::vector<tsm::TimeRange>&)>;
   [[nodiscard]] Status Scan(const tsm::FileName& file, const Selection& selection,
@@ -66,7 +74,6 @@ class ShardFiles {
   /// It stops after the last key that can be selected.
   [[nodiscard]] Status ReadIndex(const tsm::FileName& file, const Selection& selection,
                                  const std::function<void(const tsm::IndexReader&)>& visit) const;
-  [[nodiscard]] Result<std::string> ReadTombstones(tsm::FileName file) const;
 
   FileSystem& files_;
   const std::string directory_;

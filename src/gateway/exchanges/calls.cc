@@ -104,12 +104,28 @@ class OrderExchange final : public CallExchange {
   const std::shared_ptr<std::string> answer_ = std::make_shared<std::string>();
 };
 
+class DeliveriesExchange final : public CallExchange {
+ public:
+  using CallExchange::CallExchange;
+
+  void FromAsker(std::string_view* bytes) override {
+    if (!line_.TakeRecord(bytes, nullptr)) return;
+    const auto question = wire::DecodeDeliveriesQuestion(line_.framer.message());
+    if (!question) return line_.Refuse({Refusal::kMalformed});
+    SharedState& shared = line_.shared;
+    line_.to_asker.Append(EncodeAnswer(shared.deliveries.Answer(*question, shared.clock.Now())));
+    awaits_ = Awaits::kReply;
+    line_.ending = Ending::kClose;
+  }
+};
+
 }  // namespace
 
 std::unique_ptr<Exchange> NewCall(Line& line, std::uint8_t request_type) {
   const auto type = static_cast<RecordType>(request_type);
   if (type == RecordType::kStatement) return std::make_unique<StatementExchange>(line);
   if (type == RecordType::kDeleteOrder) return std::make_unique<OrderExchange>(line);
+  if (type == RecordType::kDeliveries) return std::make_unique<DeliveriesExchange>(line);
   return std::make_unique<CallExchange>(line);
 }
 

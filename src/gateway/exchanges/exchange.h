@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,6 +32,7 @@ struct RefusalReport {
 /// The state of a connection that outlasts each request. `shared` must outlive it.
 struct Line {
   SharedState& shared;
+  std::function<void()> wake = nullptr;  ///< Has the exchange resumed. It may end the connection.
   ByteQueue to_node{shared.queues};
   ByteQueue to_asker{shared.queues};
   Framer framer{shared.large_messages};
@@ -58,6 +60,7 @@ class Exchange {
     kReply,
     kPoints,   ///< A stream, after which the node closes the connection. Call Tick() if it is slow.
     kDelete,   ///< Call Resume() when an order has been answered, or a bar lifted.
+    kFiles,    ///< The gateway streams files. Call Resume() whenever bytes have left.
     kProof,    ///< The node's answer on a new connection.
     kNothing,  ///< The next request may follow.
   };
@@ -91,6 +94,7 @@ class Exchange {
 [[nodiscard]] std::unique_ptr<Exchange> NewCall(Line& line, std::uint8_t request_type);
 /// For a request that is Handling::kRelay.
 [[nodiscard]] std::unique_ptr<Exchange> NewRelay(Line& line, std::uint8_t request_type);
+[[nodiscard]] std::unique_ptr<Exchange> NewBackup(Line& line);
 /// For a connection that begins with another byte than the header byte, such as one for HTTP.
 [[nodiscard]] std::unique_ptr<Exchange> NewForeignRelay(Line& line, char first_byte);
 

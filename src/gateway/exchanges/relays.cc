@@ -28,7 +28,16 @@ class RelayExchange : public Exchange {
 
 class WriteRelay final : public RelayExchange {
  public:
-  using RelayExchange::RelayExchange;
+  explicit WriteRelay(Line& line) : RelayExchange(line) {
+    check_.wants_points = [this, &shared = line.shared](ShardId shard) {
+      received_at_ = shared.clock.Now();
+      shared.deliveries.Expire(received_at_);
+      return shared.gate.MayLackPoints(shard, received_at_);
+    };
+    check_.on_point = [this](Digest series, std::int64_t time) {
+      line_.shared.deliveries.Add(check_.shard(), series, time, received_at_);
+    };
+  }
 
   // The node sees the connection end within a damaged write. It answers any earlier ones first, so
   // the gateway's own reply waits for the node's close.
@@ -65,34 +74,8 @@ class WriteRelay final : public RelayExchange {
 
  private:
   WriteCheck check_;
+  Instant received_at_;
   Traffic::Ticket pass_;  ///< Until the node has answered.
-};
-
-/// A reopening would cut the stream, so each waits for the other.
-class BackupRelay final : public RelayExchange {
- public:
-  using RelayExchange::RelayExchange;
-
-  [[nodiscard]] Awaits awaits() const override {
-    return pass_ ? Awaits::kBytes : scope_ ? Awaits::kDelete : Awaits::kRequest;
-  }
-  void FromAsker(std::string_view* bytes) override {
-    if (pass_) return RelayExchange::FromAsker(bytes);
-    if (!line_.TakeRecord(bytes, nullptr)) return;
-    // As in a read, the first field has the shard.
-    const auto request = ParseReadRequest(ReadKind::kReadFilter, line_.framer.message());
-    scope_ = {Traffic::Kind::kBackup, {}, request ? request->shards : std::vector<ShardId>()};
-    Resume();
-  }
-  void Resume() override {
-    if (pass_ || !scope_) return;
-    pass_ = line_.shared.traffic.Pass(*scope_);
-    if (pass_) line_.ToNode().Append(line_.framer.record());
-  }
-
- private:
-  std::optional<Traffic::Scope> scope_;
-  Traffic::Ticket pass_;
 };
 
 /// For any connection that may turn out to be an upload.
@@ -177,7 +160,7 @@ class HttpRelay final : public RelayExchange {
 std::unique_ptr<Exchange> NewRelay(Line& line, std::uint8_t request_type) {
   if (request_type == kWriteRequestType) return std::make_unique<WriteRelay>(line);
   if (request_type == std::to_underlying(wire::data_node::RecordType::kBackupShard))
-    return std::make_unique<BackupRelay>(line);
+    return NewBackup(line);
   return std::make_unique<UploadRelay>(line, std::string_view(&wire::data_node::kHeaderByte, 1));
 }
 

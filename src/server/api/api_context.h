@@ -97,6 +97,7 @@ struct DataServices {
   std::function<Status(NodeId)> renew_marker;  ///< ReturnWatch::RenewMarker().
   supervisor::VerdictDesk& verdicts;
   supervisor::deletes::DeleteDriver& deletes;
+  store::TermWatch& terms;
   ExpiryGuard& expiries;
   supervisor::fitness::ReadinessDesk& readiness;
 };

@@ -9,7 +9,7 @@
 #include "base/text/shell_word.h"
 #include "model/events/event.h"
 #include "server/health/node_reasons.h"
-#include "supervisor/gaps/result_gaps.h"
+#include "supervisor/gaps/results/result_gaps.h"
 
 namespace almanac::server {
 

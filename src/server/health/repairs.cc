@@ -10,8 +10,8 @@
 #include "base/text/quantities.h"
 #include "model/events/event.h"
 #include "model/lookups.h"
-#include "supervisor/gaps/copy_gaps.h"
-#include "supervisor/gaps/result_gaps.h"
+#include "supervisor/gaps/fills/copy_gaps.h"
+#include "supervisor/gaps/results/result_gaps.h"
 
 namespace almanac::server {
 
@@ -20,7 +20,8 @@ namespace {
 namespace gaps = supervisor::gaps;
 using enum Repair::State;
 
-void ListFills(const supervisor::fitness::Judge& judge, std::vector<Repair>* repairs) {
+void ListFills(const supervisor::fitness::Judge& judge, const gaps::FillMeters::Readings& running,
+               std::vector<Repair>* repairs) {
   for (const model::CopyGap& gap : model::GapsOf(judge.cluster()).copies) {
     const model::ShardView shard = model::FindShard(judge.cluster(), gap.shard);
     const supervisor::DataNodeReport* source = judge.census().Find(gap.source);
@@ -36,10 +37,14 @@ void ListFills(const supervisor::fitness::Judge& judge, std::vector<Repair>* rep
                            source->node.tcp_address + " to " + target->node.tcp_address,
                 .detail = gaps::WhyNotFill(judge, gap),
                 .known_since = {gaps::KnownSince(judge.cluster(), gap)}};
-    if (fill.detail.empty()) {
+    if (const auto meter = running.find({gap.shard, gap.source, gap.target});
+        meter != running.end()) {
+      fill.state = kRunning;
+      fill.detail = "has read " + FormatBytes(meter->second.bytes_read) + ", and copied " +
+                    FormatCount(meter->second.values_written, "value");
+    } else if (fill.detail.empty()) {
       fill.state = gap.stage == model::CopyGapStage::kWriting ? kRunning : kPending;
-      fill.detail = fill.state == kRunning ? "copies the missing points"
-                                           : "looks for missing points, one shard at a time";
+      fill.detail = fill.state == kRunning ? "copies the missing points" : "is about to begin";
     }
     repairs->push_back(std::move(fill));
   }
@@ -82,11 +87,12 @@ std::string_view Name(Repair::State state) {
 }
 
 std::vector<Repair> ListRepairs(const supervisor::CensusReport& census,
-                                const model::Cluster& cluster, WallTime now) {
+                                const model::Cluster& cluster, WallTime now,
+                                const gaps::FillMeters::Readings& fills) {
   std::vector<Repair> repairs;
   const model::Gaps& record = model::GapsOf(cluster);
   if (!record.copies.empty() && census.cluster && WhyDeletesAreUnseen(cluster).empty())
-    ListFills(supervisor::fitness::Judge({census, cluster, now}), &repairs);
+    ListFills(supervisor::fitness::Judge({census, cluster, now}), fills, &repairs);
   if (!record.results.empty()) ListRecomputations(cluster, &repairs);
   std::ranges::stable_sort(repairs, {}, &Repair::state);
   return repairs;

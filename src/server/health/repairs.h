@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "server/health/cluster_status.h"
+#include "supervisor/gaps/fills/fill.h"
 
 namespace almanac::server {
 
@@ -31,8 +32,9 @@ struct Repair {
 [[nodiscard]] std::string_view Name(Repair::State state);
 
 /// Sorted by state. It omits the gaps that only an operator can close.
-[[nodiscard]] std::vector<Repair> ListRepairs(const supervisor::CensusReport& census,
-                                              const model::Cluster& cluster, WallTime now);
+[[nodiscard]] std::vector<Repair> ListRepairs(
+    const supervisor::CensusReport& census, const model::Cluster& cluster, WallTime now,
+    const supervisor::gaps::FillMeters::Readings& fills = {});
 
 /// Adds the notes on repairs, and the warning of a fill that has waited too long.
 void AddRepairs(const ClusterFacts& facts, ClusterStatus* status);

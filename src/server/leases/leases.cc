@@ -9,7 +9,7 @@
 #include "base/planted.h"
 #include "model/apply/rejections.h"
 #include "model/lookups.h"
-#include "supervisor/gaps/run_watch.h"
+#include "supervisor/gaps/results/run_watch.h"
 
 namespace almanac::server {
 namespace {

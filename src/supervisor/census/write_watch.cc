@@ -27,13 +27,13 @@ bool IsDroppedShard(const model::Cluster& cluster, ShardId id) {
 
 }  // namespace
 
-std::map<WriteWatch::StreakKey, WriteWatch::Evidence> WriteWatch::Compare(
+std::map<WriteWatch::StreakKey, WriteWatch::Signs> WriteWatch::Compare(
     const model::Cluster& cluster, const datanode::NodeStatistics& before,
     const datanode::NodeStatistics& statistics) {
   using enum WriteFailure;
   using datanode::NodeStatistics;
   using datanode::ShardCounters;
-  std::map<StreakKey, Evidence> found;
+  std::map<StreakKey, Signs> found;
   bool is_shard_reached = false;
   std::uint64_t internal_points = 0;
   std::uint64_t user_points = 0;
@@ -82,7 +82,7 @@ std::uint64_t WriteWatch::Observe(const model::Cluster& cluster,
                                   const datanode::NodeStatistics& before,
                                   const datanode::NodeStatistics& statistics, Duration span,
                                   Instant now) {
-  const std::map<StreakKey, Evidence> found = Compare(cluster, before, statistics);
+  const std::map<StreakKey, Signs> found = Compare(cluster, before, statistics);
   std::uint64_t failures = 0;
   const bool has_mostly_failed =
       std::ranges::any_of(found, [](const auto& entry) { return entry.second.has_mostly_failed; });
@@ -90,8 +90,8 @@ std::uint64_t WriteWatch::Observe(const model::Cluster& cluster,
   // that read confirms no fault of the node, further failures are attributed to the clients.
   is_suspect_ = has_mostly_failed && !had_mostly_failed_;
   had_mostly_failed_ = has_mostly_failed;
-  for (const auto& [key, evidence] : found) {
-    if (evidence.failures == 0) continue;
+  for (const auto& [key, signs] : found) {
+    if (signs.failures == 0) continue;
     const auto [entry, is_new] = streaks_.try_emplace(key);
     Streak& streak = entry->second;
     const Duration gap = is_new ? span : now - streak.failed_at;
@@ -99,17 +99,17 @@ std::uint64_t WriteWatch::Observe(const model::Cluster& cluster,
     if (!is_new && !streak.is_confirmed && gap < kDistinctObservationGap) continue;
     // Drop the failures counted since the node's start, because their time span is unknown.
     if (streak.span == Duration::zero()) streak.failures = 0;
-    streak = {streak.failures + evidence.failures, streak.span + gap, now,
-              evidence.is_certain || !is_new};
-    if (streak.is_confirmed) failures += evidence.failures;
+    streak = {streak.failures + signs.failures, streak.span + gap, now,
+              signs.is_certain || !is_new};
+    if (streak.is_confirmed) failures += signs.failures;
   }
   std::erase_if(streaks_, [&](const auto& entry) {
     const auto& [key, streak] = entry;
     if (IsDroppedShard(cluster, key.second)) return true;
-    const auto evidence = found.find(key);
-    if (evidence != found.end() && evidence->second.failures > 0) return false;
+    const auto signs = found.find(key);
+    if (signs != found.end() && signs->second.failures > 0) return false;
     const Duration quiet = now - streak.failed_at;
-    const bool has_succeeded = evidence != found.end() && evidence->second.has_succeeded;
+    const bool has_succeeded = signs != found.end() && signs->second.has_succeeded;
     return (has_succeeded && (!streak.is_confirmed || quiet >= kDistinctObservationGap)) ||
            quiet >= kIdleTimeToClearFault;
   });

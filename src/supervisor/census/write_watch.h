@@ -42,7 +42,7 @@ class WriteWatch {
     Instant failed_at{};
     bool is_confirmed = false;
   };
-  struct Evidence {
+  struct Signs {
     std::uint64_t failures = 0;
     bool has_succeeded = false;
     /// If false, it takes a second observation to rule out a write in flight or a client's error.
@@ -56,7 +56,7 @@ class WriteWatch {
   bool is_suspect_ = false;
   bool had_mostly_failed_ = false;
 
-  [[nodiscard]] static std::map<StreakKey, Evidence> Compare(
+  [[nodiscard]] static std::map<StreakKey, Signs> Compare(
       const model::Cluster& cluster, const datanode::NodeStatistics& before,
       const datanode::NodeStatistics& statistics);
 };

@@ -12,13 +12,13 @@ constexpr int kSearchAttemptsMax = 8;
 
 }  // namespace
 
-Status ComparedCopy::Scan(Evidence evidence, const FileFilter& is_needed,
+Status ComparedCopy::Scan(ScanDepth depth, const FileFilter& is_needed,
                           std::optional<Digest> expected) {
   const Status guarded = has_scanned_ ? Status() : reader_.EnsureSafeToFlush();
   Result<KnownFiles> files =
       guarded.and_then([&] { return expected ? reader_.Recognize(*expected) : std::nullopt; })
           .and_then([&](std::optional<KnownFiles> recognized) {
-            return recognized ? *std::move(recognized) : reader_.Scan(evidence, is_needed);
+            return recognized ? *std::move(recognized) : reader_.Scan(depth, is_needed);
           });
   const bool may_be_absent = side_ == Side::kDestination && (is_absent_ || !has_scanned_);
   has_scanned_ = true;
@@ -42,7 +42,7 @@ Result<bool> ComparedCopy::PrepareJoin(std::size_t first_joined, bool holds) {
     return holds && file.may_be_gone && file.kept->form != KeptBytes::Form::kWhole;
   };
   if (std::ranges::any_of(files_, is_needed)) {
-    return Scan(Evidence::kAny, is_needed).transform([] { return false; });
+    return Scan(ScanDepth::kAny, is_needed).transform([] { return false; });
   }
   FileStreams& streams = reader_.streams();
   const Status held = holds ? streams.Hold(std::span(files_).subspan(first_joined)) : Status();
@@ -149,11 +149,11 @@ Status ComparedCopy::SearchFiles(const ValueBatch& batch, Values values, bool in
     // A full scan of a large copy takes minutes, so it is the last resort.
     if (attempt == kSearchAttemptsMax - 1) {
       const Rereading rereading(operation_.progress);
-      step = Scan(Evidence::kWhole, is_needed);
+      step = Scan(ScanDepth::kWhole, is_needed);
     } else if (is_file_gone) {
       step = ScanAfterCompaction(is_needed);
     } else if (attempt > 0 || !includes_unjoined) {
-      step = Scan(Evidence::kAny, is_needed);
+      step = Scan(ScanDepth::kAny, is_needed);
     }
     // Search the newest file first, so that an older one is read only for values not found yet.
     for (auto file = files_.rbegin(); step && file != files_.rend(); ++file) {

@@ -36,7 +36,7 @@ class ComparedCopy {
   /// Updates files(). If the destination has no copy of the shard yet, that is not an error:
   /// files() is empty and is_absent() is true. If the files have the digest `expected`, it only
   /// recognizes them (see CopyReader::Recognize()).
-  [[nodiscard]] Status Scan(Evidence evidence, const FileFilter& is_needed = nullptr,
+  [[nodiscard]] Status Scan(ScanDepth depth, const FileFilter& is_needed = nullptr,
                             std::optional<Digest> expected = std::nullopt);
   /// Updates files() after one of them was found to be gone; see CopyReader::ScanAfterCompaction().
   [[nodiscard]] Status ScanAfterCompaction(const FileFilter& is_needed = nullptr);

@@ -81,8 +81,8 @@ class Comparison {
  private:
   [[nodiscard]] const std::string& NodeOf(Side side) { return copies_[side].reader().node(); }
   [[nodiscard]] Instant Now() const { return operation_.client.clock().Now(); }
-  [[nodiscard]] Evidence evidence() const {
-    return options_.is_proof || options_.reads_whole ? Evidence::kWhole : Evidence::kAny;
+  [[nodiscard]] ScanDepth depth() const {
+    return options_.is_proof || options_.reads_whole ? ScanDepth::kWhole : ScanDepth::kAny;
   }
   /// Whether the destination is an upload of the source, and gets what the source has received
   /// since. Such a value is newer than any in the files that both copies share.
@@ -96,7 +96,7 @@ class Comparison {
     return options_.is_round && options_.is_provisional;
   }
 
-  Attempt<> Scan(Side side, Evidence needed, const FileFilter& is_needed = nullptr,
+  Attempt<> Scan(Side side, ScanDepth needed, const FileFilter& is_needed = nullptr,
                  std::optional<Digest> expected = std::nullopt) {
     const Status scanned = copies_[side].Scan(needed, is_needed, expected);
     return scanned ? Attempt<>() : ReadFailure(scanned.error(), side);
@@ -121,7 +121,7 @@ class Comparison {
   }
 
   Attempt<> ScanCopies() {
-    const Evidence of_destination = options_.is_proof ? Evidence::kFresh : evidence();
+    const ScanDepth of_destination = options_.is_proof ? ScanDepth::kFresh : depth();
     const Delivery* last = operation_.task.FindDelivery(pair_.source, pair_.destination);
     defers_destination_ = scans_source_last() && last != nullptr && last->was_large;
     const bool begins_with_destination = scans_source_last() && !defers_destination_;
@@ -129,7 +129,7 @@ class Comparison {
       if (Attempt<> step = Scan(Side::kDestination, of_destination); !step) return step;
     }
     const FileFilter is_needed = NeededByFirstScans(operation_, pair_, options_);
-    const Status scanned = copies_.source.Scan(evidence(), is_needed, UploadedFiles(Side::kSource));
+    const Status scanned = copies_.source.Scan(depth(), is_needed, UploadedFiles(Side::kSource));
     if (!scanned) return FirstReadFailure(scanned.error());
     NoteSourceFiles();
     LimitRound();
@@ -187,7 +187,7 @@ class Comparison {
     if (!defers_destination_) return {};
     const Delivery& last = operation_.task.deliveries.at({pair_.source, pair_.destination});
     defers_destination_ = IsCheaperToRepeat(tuning_, last, copies_.source.files());
-    return defers_destination_ ? Attempt<>() : Scan(Side::kDestination, evidence());
+    return defers_destination_ ? Attempt<>() : Scan(Side::kDestination, depth());
   }
 
   /// Plans a join. After a scan, it returns to the same copy before any other long read, in which

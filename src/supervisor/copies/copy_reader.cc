@@ -62,7 +62,7 @@ FileFilter Widened(const FileFilter& is_needed, Breadth breadth, const KnownFile
 CopyReader::CopyReader(const Operation& operation, std::string node)
     : operation_(operation),
       key_(std::move(node), operation.shard.id),
-      last_(operation.files_since ? LastScan() : operation.shared.notes.LastScanOf(key_)),
+      last_(operation.excerpt ? LastScan() : operation.shared.notes.LastScanOf(key_)),
       streams_(operation, key_.first, last_.files) {
   for (KnownFile& file : last_.files) operation_.task.Attach(file);
 }
@@ -123,7 +123,7 @@ Result<std::optional<KnownFiles>> CopyReader::Walk(SkippedFiles& skipped, const 
   }
   for (const auto& [name, deletions] : walk.lone_deletions()) {
     const auto file = std::ranges::find(skipped.files, name, &KnownFile::name);
-    if (file == skipped.files.end() && operation_.files_since) continue;
+    if (file == skipped.files.end() && operation_.excerpt) continue;
     if (file == skipped.files.end()) return std::nullopt;
     file->SetDeletions(deletions);
   }
@@ -176,7 +176,7 @@ Status CopyReader::EnsureSafeToFlush() const {
   return operation_.shared.witness.EnsureSafeToFlush(operation_.client, node(), key_.second);
 }
 
-Result<bool> CopyReader::ScanOnce(Evidence evidence, std::uint64_t threshold,
+Result<bool> CopyReader::ScanOnce(ScanDepth depth, std::uint64_t threshold,
                                   const FileFilter& is_needed) {
   scanned_at_ = operation_.client.clock().Now();
   // After a flush, the listed size is that of the files.
@@ -186,12 +186,11 @@ Result<bool> CopyReader::ScanOnce(Evidence evidence, std::uint64_t threshold,
   }
   const std::optional<HeldShard> listing = Listing();
   const bool is_unchanged = listing && listing == last_.listing;
-  const bool is_known =
-      evidence == Evidence::kAny || (evidence == Evidence::kWhole && last_.is_whole);
+  const bool is_known = depth == ScanDepth::kAny || (depth == ScanDepth::kWhole && last_.is_whole);
   if (is_unchanged && is_known && !(is_needed && std::ranges::any_of(last_.files, is_needed))) {
     return true;
   }
-  const bool may_skip = listing && evidence == Evidence::kAny && threshold > 0;
+  const bool may_skip = listing && depth == ScanDepth::kAny && threshold > 0;
   SkippedFiles skipped =
       may_skip ? ChooseSkippedFiles(last_, threshold, is_needed) : SkippedFiles();
   auto walked = Walk(skipped, nullptr, nullptr);
@@ -231,13 +230,13 @@ Result<datanode::StreamConfirmation> CopyReader::Confirm() {
   return confirmation;
 }
 
-Result<KnownFiles> CopyReader::ScanRecent(std::int64_t since, bool is_whole) {
+Result<KnownFiles> CopyReader::ScanExcerpts(bool is_whole) {
   SkippedFiles known;
-  known.since = since;
   if (!is_whole) known.files = last_.files;
   for (const KnownFile& file : known.files)
     known.since = std::max(known.since, file.modified.first - 1);
-  auto walked = Walk(known, nullptr, nullptr);
+  // Only a job removes a shard, and that stops a fill.
+  auto walked = Walk(known, nullptr, nullptr, {.confirms_end = false});
   if (!walked) return std::unexpected(walked.error());
   if (!*walked) return KeepsChanging();
   KnownFiles files;
@@ -246,10 +245,10 @@ Result<KnownFiles> CopyReader::ScanRecent(std::int64_t since, bool is_whole) {
   return last_.files = std::move(files);
 }
 
-Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_needed) {
-  if (const std::optional<std::int64_t> since = operation_.files_since) {
-    return ScanRecent(*since, evidence != Evidence::kAny ||
-                                  (is_needed && std::ranges::any_of(last_.files, is_needed)));
+Result<KnownFiles> CopyReader::Scan(ScanDepth depth, const FileFilter& is_needed) {
+  if (operation_.excerpt) {
+    return ScanExcerpts(depth != ScanDepth::kAny ||
+                        (is_needed && std::ranges::any_of(last_.files, is_needed)));
   }
   const Tuning& tuning = operation_.shared.tuning;
   datanode::UploadGate::Lease hold;
@@ -262,7 +261,7 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
                                                              : tuning.large_bytes;
     const Rereading rereading(operation_.progress, /*is_repeated=*/breadth >= Breadth::kQuarter);
     const Result<bool> adds_up =
-        ScanOnce(evidence, threshold, Widened(is_needed, breadth, last_.files));
+        ScanOnce(depth, threshold, Widened(is_needed, breadth, last_.files));
     if (!adds_up) return std::unexpected(adds_up.error());
     if (!*adds_up) {
       ++step;
@@ -281,7 +280,7 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
     step = std::max(step, contradictions);
     // The files that were just read have not changed, and the witness checks their exact number and
     // size. An upload to the node would delay its figures until they no longer describe the scan.
-    evidence = Evidence::kAny;
+    depth = ScanDepth::kAny;
     if (claim_) claim_->may_wait = false;
     // A busy copy changes during every slow stream, so figures from after it would never agree.
     counts_files_first_ = true;
@@ -294,7 +293,7 @@ Result<KnownFiles> CopyReader::Scan(Evidence evidence, const FileFilter& is_need
 
 Result<KnownFiles> CopyReader::ScanAfterCompaction(const FileFilter& is_needed) {
   const Rereading rereading(operation_.progress);
-  return Scan(Evidence::kAny, [&, gone = streams_.gone_file()](const KnownFile& file) {
+  return Scan(ScanDepth::kAny, [&, gone = streams_.gone_file()](const KnownFile& file) {
     return file.name == gone || (is_needed && is_needed(file));
   });
 }

@@ -20,7 +20,7 @@
 
 namespace almanac::supervisor::copies {
 
-enum class Evidence : std::uint8_t {
+enum class ScanDepth : std::uint8_t {
   kAny,    ///< An incremental scan will do. It can miss that a small old file has gone.
   kWhole,  ///< All files were streamed, now or since the copy last changed.
   kFresh,  ///< All files are streamed now, which also reveals damage on the node's disk.
@@ -45,7 +45,7 @@ class CopyReader {
   /// The files that the node streams after a flush. Those that `is_needed` selects are streamed, if
   /// it is set. They hold all that the node had accepted only if confirmation() says so.
   /// kUnknownOutcome, besides the errors of the witness: the node keeps cutting its streams.
-  [[nodiscard]] Result<KnownFiles> Scan(Evidence evidence, const FileFilter& is_needed = nullptr);
+  [[nodiscard]] Result<KnownFiles> Scan(ScanDepth depth, const FileFilter& is_needed = nullptr);
   /// The Scan() to use when streams() has found a file gone. It streams only what has changed. If
   /// the previous scan was whole, the result still rests on a stream of each file.
   [[nodiscard]] Result<KnownFiles> ScanAfterCompaction(const FileFilter& is_needed = nullptr);
@@ -92,11 +92,11 @@ class CopyReader {
   [[nodiscard]] TailMark MarkAfter(const KnownFiles& files) const;
   /// Updates `last_`, and leaves out files of at least `threshold` bytes; 0 leaves out none. False
   /// if the files do not add up.
-  [[nodiscard]] Result<bool> ScanOnce(Evidence evidence, std::uint64_t threshold,
+  [[nodiscard]] Result<bool> ScanOnce(ScanDepth depth, std::uint64_t threshold,
                                       const FileFilter& is_needed);
-  /// The Scan() for Operation::files_since. Unless `is_whole`, it streams only the files that are
+  /// The Scan() for Operation::excerpt. Unless `is_whole`, it streams only the files that are
   /// new since the last one, and keeps the others, although a compaction may have replaced them.
-  [[nodiscard]] Result<KnownFiles> ScanRecent(std::int64_t since, bool is_whole);
+  [[nodiscard]] Result<KnownFiles> ScanExcerpts(bool is_whole);
   /// Asks the witness about `last_`, unless that still has every file that it has confirmed.
   [[nodiscard]] Result<datanode::StreamConfirmation> Confirm();
   /// Nothing for a small copy, and if the node does not respond in time.

@@ -297,7 +297,7 @@ Result<bool> FileCopies::IsUnchanged(const std::string& node, const ShardIdentit
   CopyReader reader(task.get(), node);
   reader.RequireWitness(datanode::kNow, /*may_wait=*/false);
   const auto files =
-      reader.EnsureSafeToFlush().and_then([&] { return reader.Scan(Evidence::kWhole); });
+      reader.EnsureSafeToFlush().and_then([&] { return reader.Scan(ScanDepth::kWhole); });
   if (files) return !version.empty() && reader.WholeVersion() == version;
   // A copy that the node no longer lists may have failed to open, so its contents are unknown.
   if (files.error().code == ErrorCode::kNotFound) return false;

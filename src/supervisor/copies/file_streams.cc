@@ -37,6 +37,8 @@ Result<std::unique_ptr<FileStream>> FileStream::Open(const Operation& operation,
                                                      const std::string& node,
                                                      datanode::StreamOptions options) {
   options.flush_patience = operation.shared.tuning.flush_patience;
+  if (const std::optional<tsm::TimeRange> times = operation.excerpt)
+    options.excerpt = {operation.shard.database, operation.shard.policy, times->first, times->last};
   auto stream = datanode::ShardStream::Open(operation.client, node, operation.path(), options);
   if (!stream) return std::unexpected(stream.error());
   return std::make_unique<FileStream>(operation, std::move(*stream), options.since);

@@ -14,6 +14,7 @@
 #include "supervisor/copies/merge_join.h"
 #include "supervisor/copies/type_check.h"
 #include "supervisor/copies/value_writer.h"
+#include "wire/deliveries.h"
 
 namespace almanac::supervisor::copies {
 
@@ -25,35 +26,24 @@ constexpr int kFillAttemptsMax = 12;
 /// A value that clients overwrite more often than this gets its last value from one of them.
 constexpr int kFillCorrectionsMax = 8;
 
-/// The oldest files that a fill from that time on reads. A node's clock can be behind the clients'.
-std::int64_t FilesSince(std::int64_t time) { return ClampedSum(time, -kFillMinute); }
-
-enum class FillPass : std::uint8_t {
-  kSearch,  ///< Reads recent files, and ends when it has announced the first missing values.
-  kWrite,   ///< Reads all files of the destination, because any of them can hold such a value.
-};
-
-class GapFill {
+class RangeMerge {
  public:
-  GapFill(const Operation& operation, const Pair& pair, const FillRange& range, FillPass pass)
-      : operation_(operation),
-        recent_(WithFilesSince(operation, FilesSince(range.since))),
+  RangeMerge(Operation operation, const Pair& pair, const FillRange& range)
+      : operation_(WithExcerpts(std::move(operation), range)),
         pair_(pair),
         range_(range),
-        pass_(pass),
         times_{range.since, range.until},
-        copies_{{recent_, pair.source, Side::kSource},
-                {pass == FillPass::kSearch ? recent_ : operation, pair.destination,
-                 Side::kDestination}},
-        types_(operation, pair),
-        writer_(operation, pair) {}
+        copies_{{operation_, pair.source, Side::kSource},
+                {operation_, pair.destination, Side::kDestination}},
+        types_(operation_, pair),
+        writer_(operation_, pair) {}
 
   MergeReport Run() {
     const Attempt<> filled = JoinUntilDone();
     report_.written = writer_.written();
     report_.outcome = filled ? Outcome::kDone : filled.error().outcome;
     if (!filled) report_.reason = filled.error().reason;
-    if (filled && has_skipped_field_ && (pass_ == FillPass::kWrite || report_.missing == 0)) {
+    if (filled && has_skipped_field_) {
       report_.outcome = Outcome::kRefused;
       report_.reason = "it has left out a field that has two types";
     }
@@ -71,27 +61,27 @@ class GapFill {
     friend bool operator==(const Newer&, const Newer&) = default;
   };
 
-  static Operation WithFilesSince(Operation operation, std::int64_t since) {
-    operation.files_since = since;
+  static Operation WithExcerpts(Operation operation, const FillRange& range) {
+    operation.excerpt = {range.since, range.until};
     return operation;
   }
 
   Attempt<> JoinUntilDone() {
-    if (const Status scanned = copies_.source.Scan(Evidence::kWhole); !scanned) {
+    if (const Status scanned = copies_.source.Scan(ScanDepth::kWhole); !scanned) {
       return FirstReadFailure(scanned.error());
     }
     if (copies_.source.files().empty()) return {};
-    return RepeatAfterCompactions(&GapFill::ReachBack)
+    return RepeatAfterCompactions(&RangeMerge::ReachBack)
         .and_then([this] { return Scan(Side::kDestination); })
-        .and_then([this] { return RepeatAfterCompactions(&GapFill::Join); });
+        .and_then([this] { return RepeatAfterCompactions(&RangeMerge::Join); });
   }
 
   Attempt<> Scan(Side side) {
-    const Status scanned = copies_[side].Scan(Evidence::kWhole);
+    const Status scanned = copies_[side].Scan(ScanDepth::kWhole);
     return scanned ? Attempt<>() : ReadFailure(scanned.error(), side);
   }
 
-  Attempt<> RepeatAfterCompactions(Attempt<> (GapFill::*step)()) {
+  Attempt<> RepeatAfterCompactions(Attempt<> (RangeMerge::*step)()) {
     for (int attempts = 1;; ++attempts) {
       const Attempt<> result = (this->*step)();
       if (result || attempts == kFillAttemptsMax) return result;
@@ -121,7 +111,7 @@ class GapFill {
     const std::int64_t since = std::max(ClampedSum(newest, -kFillMinute), *range_.earliest);
     if (since >= times_.first) return {};
     times_.first = since;
-    recent_.files_since = FilesSince(since);
+    operation_.excerpt = times_;
     return Scan(Side::kSource);
   }
 
@@ -161,7 +151,6 @@ class GapFill {
       const Value& first = batch.values().front();
       position_ = {std::string(batch.NameOf(first).key), batch.NameOf(first).type, first.time};
       if (Attempt<> settled = Settle(batch); !settled) return settled;
-      if (pass_ == FillPass::kSearch && report_.missing > 0) break;
     }
     return {};
   }
@@ -177,20 +166,26 @@ class GapFill {
     return {};
   }
 
+  [[nodiscard]] bool IsWanted(const ValueBatch& batch, const Value& value) const {
+    const auto parts = datanode::KeyParts::Of(batch.NameOf(value).key);
+    if (range_.replaces)
+      return range_.replaces(wire::PointId(DigestOf(parts.series), value.time),
+                             batch.HashOf(value));
+    return !range_.takes || range_.takes(parts.QueriedMeasurement(), value.time);
+  }
+
   Attempt<> Settle(const ValueBatch& batch) {
-    const auto is_lacking = [&](const Value& value) {
-      return !value.is_stale && value.file.destination == 0 &&
-             (!range_.takes ||
-              range_.takes(datanode::KeyParts::Of(batch.NameOf(value).key).QueriedMeasurement(),
-                           value.time));
+    const auto is_candidate = [&](const Value& value) {
+      if (value.is_stale || value.is_same.destination) return false;
+      return (value.file.destination != 0) == (range_.replaces != nullptr);
     };
-    if (std::ranges::none_of(batch.values(), is_lacking)) return {};
+    if (std::ranges::none_of(batch.values(), is_candidate)) return {};
     for (const Side side : kBothSides) copies_[side].BeginBatch();
     if (Attempt<> step = Recheck(batch, {Side::kDestination, Side::kSource}); !step) return step;
     std::map<const Value*, Newer> due;
     tsm::TimeRange span{times_.last, times_.first};
     for (const Value& value : batch.values()) {
-      if (!is_lacking(value)) continue;
+      if (!is_candidate(value) || !IsWanted(batch, value)) continue;
       if (!copies_.destination.is_absent() &&
           types_.IsConflicting(batch.NameOf(value), Side::kSource)) {
         has_skipped_field_ = true;
@@ -205,7 +200,6 @@ class GapFill {
         !why.empty()) {
       return std::unexpected(Failure{Outcome::kRetry, std::move(why)});
     }
-    if (pass_ == FillPass::kSearch) return {};
     return CreateIfAbsent().and_then([&] { return WriteAndCorrect(batch, std::move(due)); });
   }
 
@@ -258,11 +252,9 @@ class GapFill {
     return unless_partial(writer_.Flush());
   }
 
-  const Operation& operation_;
-  Operation recent_;
+  Operation operation_;
   const Pair& pair_;
   const FillRange& range_;
-  const FillPass pass_;
   tsm::TimeRange times_;
   Both<ComparedCopy> copies_;
   TypeCheck types_;
@@ -275,9 +267,7 @@ class GapFill {
 }  // namespace
 
 MergeReport FillGap(const Operation& operation, const Pair& pair, const FillRange& range) {
-  MergeReport found = GapFill(operation, pair, range, FillPass::kSearch).Run();
-  if (found.outcome != Outcome::kDone || found.missing == 0) return found;
-  return GapFill(operation, pair, range, FillPass::kWrite).Run();
+  return RangeMerge(operation, pair, range).Run();
 }
 
 }  // namespace almanac::supervisor::copies

@@ -5,11 +5,9 @@
 //
 // Layer: supervisor/copies. Blocking: for worker threads.
 //
-// It joins the recent files of both copies as a comparison does. If values seem to be missing, it
-// starts again with all files of the destination, because a value that a client wrote long before
-// its own time lies in an older one. A client can overwrite a value on both nodes just before the
-// fill writes the older one. So the fill reads the source again after its writes, and writes the
-// newer value too.
+// It joins excerpts of both copies as a comparison joins their files. A client can overwrite a
+// value on both nodes just before the fill writes the older one. So the fill reads the source again
+// after its writes, and writes the newer value too.
 #pragma once
 
 #include "supervisor/copies/operation.h"

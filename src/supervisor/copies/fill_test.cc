@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "testing/kits/file_copies_test_kit.h"
+#include "wire/deliveries.h"
 
 namespace almanac::supervisor::copies {
 namespace {
@@ -126,24 +127,18 @@ TEST_F(FillTest, ReplacesNoValueThatWasWrittenLongBeforeItsTime) {
   EXPECT_EQ(d_.copy->Values(), Union(own, Integers(kFilledKey, 10, 10)));
 }
 
-TEST_F(FillTest, ReadsOlderFilesOnlyOfADestinationThatLacksValues) {
-  const auto streamed = [this](std::int64_t old_values, std::int64_t lacking) {
-    Restart(Tuning{});
-    for (MemoryNode* node : {&s_, &d_}) {
-      node->copy = std::make_unique<MemoryCopy>(MemoryCopy{.now_ns = -1'000'000'000'000});
-      Fill(*node, Integers(kFilledKey, 0, old_values)).now_ns = 0;
-      Fill(*node, Integers(kFilledKey, 20'000, node == &s_ ? 20 : 20 - lacking));
-      node->streamed_bytes = 0;
-    }
-    EXPECT_EQ(FillBetween(20'000, 30'000).written, static_cast<std::uint64_t>(lacking));
-    return std::pair(s_.streamed_bytes, d_.streamed_bytes);
+TEST_F(FillTest, ReplacesOnlyTheValuesThatItIsToldTo) {
+  Fill(s_, Integers(kFilledKey, 0, 20));
+  Fill(d_, Union(Integers(kFilledKey, 2, 3, 70), Integers(kFilledKey, 0, 10)));
+  int offers = 0;
+  FillRange range{0, 100};
+  range.replaces = [&](std::uint64_t point, std::uint64_t /*value*/) {
+    ++offers;
+    return point != wire::PointId(DigestOf("m"), 2);
   };
-  EXPECT_EQ(streamed(1000, 0), streamed(10'000, 0));
-  const auto [source_of_small, small] = streamed(1000, 10);
-  const auto [source_of_large, large] = streamed(10'000, 10);
-  EXPECT_EQ(source_of_small, source_of_large);
-  EXPECT_GT(large, small);
-  EXPECT_LT(large, 10 * small);
+  EXPECT_EQ(Merge({.fill = range}).written, 2U);
+  EXPECT_EQ(offers, 3);
+  EXPECT_EQ(d_.copy->Values(), Union(Integers(kFilledKey, 2, 1, 70), Integers(kFilledKey, 0, 10)));
 }
 
 }  // namespace

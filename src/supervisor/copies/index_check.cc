@@ -125,9 +125,9 @@ class IndexCheck {
     if (!before) return std::unexpected(before.error());
     // An incremental scan can keep the series of a file that has gone. That only sends a check on
     // to Compare(), whose scan is whole. A repair would write such series into the index.
-    const Evidence evidence = mode == IndexMode::kCheck ? Evidence::kAny : Evidence::kWhole;
+    const ScanDepth depth = mode == IndexMode::kCheck ? ScanDepth::kAny : ScanDepth::kWhole;
     const Status scanned =
-        reader_.EnsureSafeToFlush().and_then([&] { return Scan(evidence); }).and_then([&] {
+        reader_.EnsureSafeToFlush().and_then([&] { return Scan(depth); }).and_then([&] {
           return Visit([&](std::string_view series) { return series_.Add(series); });
         });
     if (!scanned) return FirstReadFailure(scanned.error());
@@ -174,11 +174,11 @@ class IndexCheck {
     return *count;
   }
 
-  Status Scan(Evidence evidence) {
+  Status Scan(ScanDepth depth) {
     const auto is_needed = [](const KnownFile& file) {
       return file.lacks_deletions() || file.kept == nullptr;
     };
-    return reader_.Scan(evidence, is_needed).transform([&](KnownFiles files) {
+    return reader_.Scan(depth, is_needed).transform([&](KnownFiles files) {
       files_ = std::move(files);
     });
   }
@@ -202,7 +202,7 @@ class IndexCheck {
       }
       if (step || !reader_.streams().TakeFileGoneFlag() || attempts == kSeriesReadAttemptsMax)
         return step;
-      if (Status scanned = Scan(Evidence::kWhole); !scanned) return scanned;
+      if (Status scanned = Scan(ScanDepth::kWhole); !scanned) return scanned;
     }
   }
 
@@ -213,7 +213,7 @@ class IndexCheck {
     if (!first) return std::unexpected(first.error());
     if (*first >= series_.size()) return {};
     series_.Seal();
-    const Status marked = Scan(Evidence::kWhole).and_then([&] {
+    const Status marked = Scan(ScanDepth::kWhole).and_then([&] {
       return Visit([&](std::string_view series) {
         series_.Mark(series);
         return Status();

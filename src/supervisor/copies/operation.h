@@ -84,8 +84,8 @@ struct Operation {
   const ShardIdentity& shard;
   Progress& progress;
   TaskMemory& task;
-  /// If set, scans have only the files that were written since this time, in Unix nanoseconds.
-  std::optional<std::int64_t> files_since{};
+  /// If set, streams may have excerpts for these times in place of the files (tsm/excerpt.h).
+  std::optional<tsm::TimeRange> excerpt{};
 
   [[nodiscard]] datanode::ShardPath path() const {
     return {shard.database, shard.policy, shard.id};

@@ -96,8 +96,7 @@ enum class Mode : std::uint8_t {
 };
 
 /// Limits a merge to a *fill*: it adds the source's values of these times that the destination
-/// lacks, and replaces none but its own. It reads only the source's files that were written since
-/// those times, has no stream confirmed, and so proves nothing.
+/// lacks. It reads excerpts of the files, has no stream confirmed, and so proves nothing.
 struct FillRange {
   std::int64_t since = 0;  ///< In Unix nanoseconds, as the other times.
   std::int64_t until = 0;  ///< Inclusive.
@@ -109,6 +108,9 @@ struct FillRange {
   std::function<std::string(std::int64_t first, std::int64_t last)> announce = nullptr;
   /// If set, the fill leaves out the values for which it returns false.
   std::function<bool(std::string_view measurement, std::int64_t time)> takes = nullptr;
+  /// If set, the fill adds no value. It offers each of the source's values that the destination has
+  /// differently, as a wire::PointId() and a hash, and replaces those for which this returns true.
+  std::function<bool(std::uint64_t point, std::uint64_t value)> replaces = nullptr;
 };
 
 struct MergeOptions {

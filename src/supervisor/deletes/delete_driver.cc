@@ -42,13 +42,11 @@ void DeleteDriver::Tick() {
       return kBetweenSettlings;
     });
   };
-  const auto has = [&](model::DeleteStage stage) {
-    return std::ranges::contains(record.deletes, stage, &model::RecordedDelete::stage);
-  };
   start(review_, ReviewRecord,
         !cluster->public_state().data_nodes->nodes.empty() || !record.drops.empty());
-  start(end_, EndCutDeletes, has(model::DeleteStage::kCut));
-  start(fill_, FillUnequalOwners, has(model::DeleteStage::kUnequal));
+  start(end_, EndCutDeletes,
+        std::ranges::contains(record.deletes, model::DeleteStage::kCut,
+                              &model::RecordedDelete::stage));
   start(remove_, RemoveDroppedShards, !record.drops.empty());
 }
 

@@ -37,10 +37,9 @@ class DeleteDriver {
   const DeleteEnvironment env_;
   std::atomic<unsigned> running_{0};
   WorkerPool statements_{"delete", kStatementsAtOnce, kStatementsAtOnce};
-  WorkerPool chores_{"delete-settle", 4, 4};
+  WorkerPool chores_{"delete-settle", 3, 3};
   PeriodicTask review_{chores_, env_.gaps.clock};
   PeriodicTask end_{chores_, env_.gaps.clock};
-  PeriodicTask fill_{chores_, env_.gaps.clock};
   PeriodicTask remove_{chores_, env_.gaps.clock};
 };
 

@@ -19,6 +19,8 @@ namespace {
 
 /// No fill takes a point that a delete may have named, so the delete waits this long for one.
 constexpr std::chrono::minutes kLastMinutePatience{10};
+/// A gateway repeats its request several times a second.
+constexpr std::chrono::seconds kFreshListing{1};
 
 bool MayHoldWrites(const DataNodeReport& absent, const std::vector<ShardId>& shards) {
   const auto is_meant = [&](const auto& queue) {
@@ -99,6 +101,16 @@ std::string FindObstacle(const fitness::Judge& judge, const std::vector<ShardId>
     }
   }
   return "";
+}
+
+bool MayRestOnOldListing(const fitness::Judge& judge, const std::vector<ShardId>& shards,
+                         Instant now) {
+  const auto is_old = [now](const DataNodeReport& node) {
+    return node.listing && node.listing->asked_at + kFreshListing < now;
+  };
+  return std::ranges::all_of(judge.census().nodes, IsRunning) &&
+         std::ranges::any_of(judge.census().nodes, is_old) &&
+         !WhyNotAllOwners(judge, shards).empty();
 }
 
 wire::DeleteOrder OpeningFor(const model::Cluster& cluster, NodeId node,

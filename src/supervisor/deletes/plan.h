@@ -31,6 +31,10 @@ namespace almanac::supervisor::deletes {
 [[nodiscard]] std::string FindObstacle(const fitness::Judge& judge,
                                        const std::vector<ShardId>& shards, std::int64_t last);
 
+/// Whether a new listing of the nodes' shards could end the first of those obstacles.
+[[nodiscard]] bool MayRestOnOldListing(const fitness::Judge& judge,
+                                       const std::vector<ShardId>& shards, Instant now);
+
 /// The order that opens the node's session, without its id. A shard that the metadata lacks has
 /// no policy in it.
 [[nodiscard]] wire::DeleteOrder OpeningFor(const model::Cluster& cluster, NodeId node,

@@ -27,7 +27,7 @@ void Sessions::Send(Member& member, wire::DeleteStep step, bool takes_answer) co
   member.ordered_at = env_.gaps.clock.Now();
   const std::string record =
       EncodeOrder(step == wire::DeleteStep::kOpen ? member.opening : wire::DeleteOrder{id_, step});
-  auto answer = env_.send(member.node.tcp_address, record, kOrderPatience, stop_)
+  auto answer = env_.gaps.ask_gateway(member.node.tcp_address, record, kOrderPatience, stop_)
                     .and_then(wire::DecodeAnswer);
   member.is_unreached = !answer;
   member.has_answered = member.has_answered || answer;
@@ -99,8 +99,9 @@ Instant Sessions::Close() {
   const std::vector<Instant> ends = datanode::AskEach(
       std::exchange(members_, {}),
       [&](const Member& member) {
-        const bool is_closed = member.ordered_at == Instant::min() ||
-                               env_.send(member.node.tcp_address, record, kClosePatience, {});
+        const bool is_closed =
+            member.ordered_at == Instant::min() ||
+            env_.gaps.ask_gateway(member.node.tcp_address, record, kClosePatience, {});
         return is_closed ? Instant::min() : member.ordered_at + wire::kSessionLease;
       },
       kOrdersAtOnce);

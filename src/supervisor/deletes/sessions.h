@@ -17,14 +17,9 @@
 
 namespace almanac::supervisor::deletes {
 
-/// As datanode::Client::OrderGateway().
-using OrderSender =
-    std::function<Result<std::string>(const std::string& address, std::string_view record,
-                                      Duration patience, const std::stop_token&)>;
-
 struct DeleteEnvironment {
   gaps::GapEnvironment gaps;
-  OrderSender send;
+  std::function<void()> list_shards;  ///< As Census::Refresh().
   /// Commits a command for a client, and waits briefly until the data nodes know it.
   std::function<Status(const model::Command&, const model::Origin&)> execute;
 };

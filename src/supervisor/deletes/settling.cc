@@ -8,13 +8,9 @@
 #include <utility>
 
 #include "base/log.h"
-#include "base/numbers.h"
-#include "model/conditions/observations.h"
 #include "model/lookups.h"
 #include "supervisor/deletes/plan.h"
-#include "supervisor/gaps/copy_gaps.h"
-#include "supervisor/gaps/repair_claim.h"
-#include "supervisor/jobs/removal_window.h"
+#include "supervisor/gateways/delete_desk.h"
 
 namespace almanac::supervisor::deletes {
 namespace {
@@ -31,8 +27,7 @@ struct UnguardedSince {
   std::map<NodeId, Instant> by_node;
 };
 
-/// Each attempt flushes or reopens shards. `kTask` gives each task its own object in the term.
-template <int kTask>
+/// Each attempt reopens shards.
 struct Retries {
   std::map<std::uint64_t, Instant> not_before;
 };
@@ -41,72 +36,6 @@ void Commit(const DeleteEnvironment& env, const model::NoteDeletes& command) {
   if (command.deletes.empty() && command.drops.empty() && command.ports.empty()) return;
   // A later round finds the same again.
   static_cast<void>(env.gaps.store.Execute(command));
-}
-
-/// The first time whose points the fill may take. In an older shard, one owner may have missed an
-/// unrecorded delete, unless the owners have been found equal since.
-std::int64_t FirstFilled(const model::Cluster& cluster, const model::RecordedDelete& statement,
-                         ShardId shard) {
-  const model::Gaps& record = model::GapsOf(cluster);
-  const std::int64_t unseen = record.UndeletedSince(statement.database);
-  const model::ShardVerdict* verdict = model::ObservationsOf(cluster).verdicts.Find(shard);
-  const bool is_exact =
-      record.HasOnlyRecordedDeletes(statement.database, shard) ||
-      (verdict != nullptr && verdict->is_clean() && verdict->compared_at > unseen);
-  return is_exact ? statement.first : std::max(statement.first, ClampedSum(unseen, 1));
-}
-
-enum class Filled : std::uint8_t { kDone, kWaits, kFailed };
-
-Filled FillShard(const DeleteEnvironment& env, store::LeaderTerm& term, std::uint64_t id,
-                 ShardId shard) {
-  const auto report = env.gaps.ReportOf(term);
-  const auto cluster = env.gaps.store.cluster();
-  const std::vector<model::RecordedDelete>& all = model::GapsOf(*cluster).deletes;
-  const auto statement = std::ranges::find(all, id, &model::RecordedDelete::id);
-  const model::ShardView view = model::FindShard(*cluster, shard);
-  if (statement == all.end() || !view || !view.is_live ||
-      view.database->name != statement->database)
-    return Filled::kDone;
-  const gaps::RepairClaim claim(env.gaps, term, *cluster, {{statement->database}, shard, true});
-  if (!report || !claim.WhyStop().empty()) return Filled::kWaits;
-  const fitness::Judge judge(fitness::Evidence{*report, *cluster, env.gaps.clock.WallNow()});
-  const std::int64_t first = FirstFilled(*cluster, *statement, shard);
-  // With a later start, a fill would skip the files that were written before that time.
-  const copies::FillRange range{
-      .since = model::kMinTime,
-      .until = statement->last,
-      .announce = [&](std::int64_t, std::int64_t) { return claim.WhyStop(); },
-      .takes =
-          [&](std::string_view measurement, std::int64_t time) {
-            return time >= first && (statement->measurements.empty() ||
-                                     std::ranges::contains(statement->measurements, measurement));
-          }};
-  std::vector<copies::Pair> pairs;
-  for (const model::ShardOwner& source : *view.owners) {
-    for (const model::ShardOwner& target : *view.owners) {
-      if (source.node_id == target.node_id || first > range.until) continue;
-      if (!gaps::WhyNotFill(judge, {shard, source.node_id, target.node_id}).empty())
-        return Filled::kWaits;
-      pairs.push_back({IdentityWithOwners(*cluster, shard),
-                       report->Find(source.node_id)->node.tcp_address,
-                       report->Find(target.node_id)->node.tcp_address});
-    }
-  }
-  for (const copies::Pair& pair : pairs) {
-    copies::Progress progress;
-    progress.why_not_write = [&claim] { return claim.WhyStop(); };
-    const copies::MergeReport merged =
-        env.gaps.copies.Merge(pair, {.fill = range}, progress, claim.stop());
-    using enum copies::Outcome;
-    if (merged.written > 0)
-      log::Info("Filled a shard after a delete",
-                {{"shard", shard.value()}, {"node", pair.destination}, {"values", merged.written}});
-    // What a refusal leaves is for the comparison to report.
-    if (merged.outcome != kDone && merged.outcome != kRefused && merged.outcome != kSourceUnlisted)
-      return claim.WhyStop().empty() ? Filled::kFailed : Filled::kWaits;
-  }
-  return Filled::kDone;
 }
 
 }  // namespace
@@ -148,7 +77,7 @@ void ReviewRecord(const DeleteEnvironment& env, store::LeaderTerm& term) {
 
 void EndCutDeletes(const DeleteEnvironment& env, store::LeaderTerm& term) {
   const auto cluster = env.gaps.store.cluster();
-  auto& not_before = term.Keep<Retries<0>>()->not_before;
+  auto& not_before = term.Keep<Retries>()->not_before;
   std::erase_if(not_before, [&](const auto& each) { return each.second <= env.gaps.clock.Now(); });
   for (const model::RecordedDelete& each : model::GapsOf(*cluster).deletes) {
     const auto report = each.stage == DeleteStage::kCut ? env.gaps.ReportOf(term) : nullptr;
@@ -182,25 +111,6 @@ void EndCutDeletes(const DeleteEnvironment& env, store::LeaderTerm& term) {
       continue;
     }
     Commit(env, {.deletes = {{each.id, DeleteStage::kUnequal, each.shards}}});
-  }
-}
-
-void FillUnequalOwners(const DeleteEnvironment& env, store::LeaderTerm& term) {
-  const auto cluster = env.gaps.store.cluster();
-  auto& not_before = term.Keep<Retries<1>>()->not_before;
-  std::erase_if(not_before, [&](const auto& each) { return each.second <= env.gaps.clock.Now(); });
-  for (const model::RecordedDelete& each : model::GapsOf(*cluster).deletes) {
-    if (each.stage != DeleteStage::kUnequal || not_before.contains(each.id)) continue;
-    std::vector<ShardId> rest;
-    for (const ShardId shard : each.shards) {
-      const Instant began = env.gaps.clock.Now();
-      const Filled filled = FillShard(env, term, each.id, shard);
-      if (filled != Filled::kDone) rest.push_back(shard);
-      const Instant now = env.gaps.clock.Now();
-      if (filled == Filled::kFailed)
-        not_before[each.id] = now + std::max<Duration>(now - began, kAfterFailedSettling);
-    }
-    if (rest != each.shards) Commit(env, {.deletes = {{each.id, DeleteStage::kUnequal, rest}}});
   }
 }
 

@@ -15,8 +15,6 @@ namespace almanac::supervisor::deletes {
 void ReviewRecord(const DeleteEnvironment& env, store::LeaderTerm& term);
 /// Makes sure that each cut delete runs nowhere, and has its tombstones loaded.
 void EndCutDeletes(const DeleteEnvironment& env, store::LeaderTerm& term);
-/// Merges the owners in each delete's measurements and range.
-void FillUnequalOwners(const DeleteEnvironment& env, store::LeaderTerm& term);
 void RemoveDroppedShards(const DeleteEnvironment& env, store::LeaderTerm& term);
 
 }  // namespace almanac::supervisor::deletes

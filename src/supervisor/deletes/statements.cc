@@ -11,6 +11,7 @@
 #include "datanode/throttle.h"
 #include "model/lookups.h"
 #include "supervisor/deletes/plan.h"
+#include "supervisor/gaps/results/result_bars.h"
 #include "supervisor/gateways/delete_desk.h"
 
 namespace almanac::supervisor::deletes {
@@ -128,8 +129,13 @@ class StatementRun {
   DeleteOutcome Admit() {
     const fitness::Judge judge(fitness::Evidence{report_, *cluster_, env_.gaps.clock.WallNow()});
     if (std::string why = shards_.empty() ? "" : FindObstacle(judge, shards_, statement_.last);
-        !why.empty())
+        !why.empty()) {
+      if (MayRestOnOldListing(judge, shards_, Now())) env_.list_shards();
       return {OutcomeKind::kObstacle, std::move(why)};
+    }
+    if (gaps::HoldsDelete(*cluster_, EntryFor(statement_, database_, {}).statement,
+                          judge.now().unix_nanos))
+      return {OutcomeKind::kWait, "a forced recomputation is running; repeat the statement"};
     if (const model::RecordedDelete* other = model::GapsOf(*cluster_).FindUnfinished(database_)) {
       if (other->stage == model::DeleteStage::kRunning)
         return {OutcomeKind::kWait,

@@ -8,8 +8,6 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -19,7 +17,7 @@
 #include "store/leader_term.h"
 #include "supervisor/census/census.h"
 #include "supervisor/copies/shard_copies.h"
-#include "supervisor/gaps/rerun_query.h"
+#include "supervisor/gaps/times.h"
 #include "supervisor/jobs/job_store.h"
 
 namespace almanac::supervisor::gaps {
@@ -28,6 +26,11 @@ namespace almanac::supervisor::gaps {
 using StatementRunner =
     std::function<Result<datanode::RowTimes>(const model::Node&, const std::string& database,
                                              const std::string& statement, const std::stop_token&)>;
+
+/// As datanode::Client::OrderGateway().
+using GatewayAsker =
+    std::function<Result<std::string>(const std::string& address, std::string_view record,
+                                      Duration patience, const std::stop_token&)>;
 
 /// The referenced objects must outlive the components.
 struct GapEnvironment {
@@ -41,6 +44,8 @@ struct GapEnvironment {
   StatementRunner run_statement;
   bool fills = true;
   bool recomputes = true;
+  GatewayAsker ask_gateway = nullptr;
+  Duration grace{};  ///< `move-grace`.
 
   [[nodiscard]] UnixNanos now() const { return clock.WallNow().unix_nanos; }
   /// Null unless the report is from that term, and current.
@@ -51,17 +56,5 @@ struct GapEnvironment {
 
 /// Splits a large command. What ends or moves a record comes after what takes its place.
 [[nodiscard]] std::vector<model::NoteGaps> InEntries(model::NoteGaps changes);
-
-/// Parses the queries again only after a change of the databases. Thread-compatible.
-class CatalogCache {
- public:
-  [[nodiscard]] const QueryCatalog& Of(const model::Cluster& cluster) {
-    if (!catalog_ || !catalog_->IsCurrent(cluster)) catalog_.emplace(cluster);
-    return *catalog_;
-  }
-
- private:
-  std::optional<QueryCatalog> catalog_;
-};
 
 }  // namespace almanac::supervisor::gaps

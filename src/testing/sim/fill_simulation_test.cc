@@ -16,8 +16,8 @@
 #include "base/log.h"
 #include "model/conditions/doubts.h"
 #include "model/lookups.h"
-#include "supervisor/gaps/filler.h"
-#include "supervisor/gaps/recorder.h"
+#include "supervisor/gaps/driver/recorder.h"
+#include "supervisor/gaps/fills/filler.h"
 #include "supervisor/gateways/delete_desk.h"
 #include "supervisor/losses/copy_review.h"
 #include "testing/kits/gap_test_kit.h"
@@ -76,7 +76,12 @@ class FillWorld final : GapState, JobStore, Clock, copies::ShardCopies {
       if (!term_ && OneIn(3)) term_ = std::make_shared<store::LeaderTerm>(Now());
       if (verifies_ && term_ && AreAllUp() && second % 20 == 0) Verify();
       Observe();
-      if (const auto term = term_) FillGaps(env_, *term);
+      if (const auto term = term_) {
+        FillGaps(env_, *term, [](const auto& task) {
+          task();
+          return true;
+        });
+      }
     }
     for (const auto& [time, owner] : must_arrive_) {
       EXPECT_TRUE(deletes || hosts_[owner].points.contains(time)) << "lost at " << time - now;

@@ -106,10 +106,19 @@ struct Layout<data_node::MapTypeAnswer> {
 };
 
 template <>
+struct Layout<data_node::ExcerptRequest> {
+  using T = data_node::ExcerptRequest;
+  static constexpr auto kRows =
+      std::tuple{Required(1, "database", &T::database), Required(2, "policy", &T::policy),
+                 Required(3, "first", &T::first), Required(4, "last", &T::last)};
+};
+
+template <>
 struct Layout<data_node::BackupShardRequest> {
   using T = data_node::BackupShardRequest;
   static constexpr auto kRows =
-      std::tuple{Required(1, "ShardID", &T::shard), Optional(2, "Since", &T::since)};
+      std::tuple{Required(1, "ShardID", &T::shard), Optional(2, "Since", &T::since),
+                 Optional(15, "excerpt", &T::excerpt)};
 };
 
 template <>

@@ -133,11 +133,14 @@ class Soak(gap_kit.GapCase):
                 self.delete_and_backfill()
                 time.sleep(self.random.uniform(0, 20))
             self.wait_results_equal(time.time_ns() + 20 * SECOND, 400, allows_zeros=True)
-        pc.wait_for("the replicas are equal", lambda: self.are_equal(*nodes[:2]), 60, 2)
         self.assertEqual(nodes[2].count("db"), self.oracle.count("db"))
         pc.wait_for("the deletes have left the oracle's points", self.is_scratch_right, 60, 2)
         print([event["detail"] for event in self.events("shard.fill")], dict(self.scratch.counts))
         self.assertGreater(self.scratch.counts["values deleted"], 0)
+        self.check_the_end(nodes)
+
+    def check_the_end(self, nodes):
+        pc.wait_for("the replicas are equal", lambda: self.are_equal(*nodes[:2]), 60, 2)
         self.wait_ok(400)
 
     def test_planned_reboots_start_no_repair(self):

@@ -75,7 +75,7 @@ class OtherDisks(Case):
                 kept, swapped = self.begin_marked(index=index)
                 volume = self.swap(swapped)
                 self.assert_ends(self.wait_for_job())
-                kept.query("DROP MEASUREMENT m", DATABASE)
+                kept.delete("DROP MEASUREMENT m", DATABASE)
                 write_to_all(kept, range(1000, 1100))
                 self.swap(swapped, volume)
                 self.assertNotEqual(status(self.cluster)["verdict"], "ok")
@@ -94,6 +94,17 @@ class OtherDisks(Case):
                 self.wait_ok()
                 Operator(self.cluster).finish({DATABASE: lines(range(1000, 1100))})
 
+    def test_a_delete_right_after_a_refill_runs(self):
+        """The leader's last listing of the node can lack the copy for several seconds more."""
+        kept, swapped = self.begin_marked()
+        for number in range(1, 4):
+            write_to_all(kept, range(1000))
+            time.sleep(2 * number)
+            self.swap(swapped)
+            self.assert_ends(self.wait_for_job(number))
+            kept.query("DROP MEASUREMENT m", DATABASE)
+            self.assert_only_on([kept, swapped], [])
+
     def test_a_shard_whose_points_were_all_dropped_is_not_filled_from_an_old_volume(self):
         kept, swapped = self.begin_marked(NO_REFILL)  # It also checks the state before the refill.
         swapped.kill()
@@ -103,7 +114,7 @@ class OtherDisks(Case):
         self.cluster.let_the_leader_see()
         for node in (kept, swapped):
             node.flush_shard(1)   # A real node would keep its log, and list that size.
-        kept.query("DROP MEASUREMENT m", DATABASE)
+        kept.delete("DROP MEASUREMENT m", DATABASE)
         pc.wait_for("the copies are empty", lambda: not any(
             node.flush_shard(1) and node.shards()[1]["size"] for node in (kept, swapped)), 60, 0.5)
         self.cluster.let_the_leader_see()

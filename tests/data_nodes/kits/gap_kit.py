@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import itertools
 import json
+import secrets
 import subprocess
 import threading
 import time
@@ -34,6 +35,18 @@ QUERIES = {
     "zoned": "BEGIN SELECT sum(v) INTO zoned FROM m GROUP BY time(7s, 1s) tz('Asia/Kolkata') END",
     "chained": "BEGIN SELECT sum(count) INTO chained FROM counts GROUP BY time(6s) END",
 }
+
+
+def bulk_lines(first: int, count: int) -> list[str]:
+    """Each has 500 bytes that no compression shortens."""
+    return [f'bulk,s={number % 20} t="{secrets.token_urlsafe(375)}" {first + number}' for number in range(count)]
+
+
+def write_bulk(node: data_node.DataNode, megabytes: int) -> None:
+    """Gives the shard of `db` that size, with points of the last hours."""
+    first = time.time_ns() - 6 * 3600 * SECOND
+    for part in range(megabytes):
+        node.write("db", bulk_lines(first + part * SECOND, 2000), consistency="all", timeout=120)
 
 
 class Writer:

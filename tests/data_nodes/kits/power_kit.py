@@ -95,14 +95,14 @@ class Host:
 class Cluster(operator_kit.Cluster):
     """Each host runs a meta server and a real data node with tsi1 and a gateway. No data node has been added yet."""
 
-    def __init__(self, file_system: type[mounts.Image], size: int = 3) -> None:
+    def __init__(self, file_system: type[mounts.Image], size: int = 3, megabytes: int = DISK_MEGABYTES) -> None:
         super().__init__(0)
         self.hosts: list[Host] = []
         with contextlib.ExitStack() as stack:
             self.network = stack.enter_context(Network(size))
             for number in range(size):
                 where = os.path.join(self.root, f"host{number + 1}")
-                self._add_host(number, stack.enter_context(file_system(where, DISK_MEGABYTES, self.root)))
+                self._add_host(number, stack.enter_context(file_system(where, megabytes, self.root)))
             self._hardware = stack.pop_all()
 
     def __exit__(self, kind: type[BaseException] | None, *rest: Any) -> None:

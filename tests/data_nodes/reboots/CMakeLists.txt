@@ -19,6 +19,9 @@ almanac_sample(real_nodes_reboot_test TIER release ENVIRONMENT ALMANAC_DOWNTIME=
 # The fake's continuous queries compute no results.
 almanac_scenario(fills_test TIMEOUT 1200 REAL release)
 almanac_sample(real_nodes_fills_test TIER real ARGS -k lost_queue -k last_write -k failed_to_store)
+almanac_scenario(fill_costs_test TIMEOUT 1500 REAL all)
+almanac_scenario(handoff_order_test TIMEOUT 900 REAL all)
+almanac_sample(real_nodes_handoff_order_test TIER real ARGS -k a_stopped)
 almanac_scenario(rejected_lines_test TIMEOUT 900 REAL all)
 almanac_sample(real_nodes_rejected_lines_test TIER real ARGS -k without_a_warning)
 almanac_scenario(recompute_forms_test TIMEOUT 900 REAL release)

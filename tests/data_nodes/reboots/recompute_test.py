@@ -78,6 +78,21 @@ class OnRequest(gap_kit.GapCase):
         self.assertIn("Nothing to do", self.cluster.must("recompute", "-dry-run"))
         self.assertLess(len(self.rows("sums")), 19000)
 
+    def test_a_forced_order_ends_beside_a_delete_of_its_range_every_second(self):
+        node, _ = self.begin(2)
+        node.write("db", [f"m,s=kept v=1i {time.time_ns() - minute * 60 * SECOND}" for minute in range(5, 25)])
+        node.query("CREATE CONTINUOUS QUERY sums ON db BEGIN SELECT sum(v) INTO sums FROM m GROUP BY time(1m) END")
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            deletes = [pool.submit(node.query, "DELETE WHERE s = 'gone' AND time < now()", "db", timeout=90)
+                       for _ in range(40)]
+            deletes[1].result()
+            self.cluster.must("recompute", "-start", "30m", "-force")
+            self.assertFalse(deletes[-1].done())
+            pool.shutdown(cancel_futures=True)
+        self.assertEqual([each.result() for each in deletes if not each.cancelled()][-1], [])
+        self.assertEqual(self.rows("sums"), [1] * 20)
+        self.assertIn("Nothing to do", self.cluster.must("recompute", "-dry-run"))
+
     def test_only_a_delete_of_its_measurements_ends_a_forced_order_and_a_dropped_shard_is_gone(self):
         node, _ = self.begin(2)
         node.query("CREATE DATABASE other")
@@ -85,7 +100,7 @@ class OnRequest(gap_kit.GapCase):
         node.write("db", [f"m v=1i {time.time_ns() - minute * 60 * SECOND}" for minute in range(20000)])
         for name, source in (("sums", "m"), ("totals", "sums")):
             node.query(f"CREATE CONTINUOUS QUERY {name} ON db BEGIN "
-                       f"SELECT sum({'v' if source == 'm' else 'sum'}) INTO {name} FROM {source} GROUP BY time(1m) END")
+                       f"SELECT sum({'v' if source == 'm' else 'sum'}) INTO {name} FROM {source} GROUP BY time(5s) END")
         words = ("recompute", "-query", "sums", "-start", "14d", "-force")
         self.assertIn("too: totals on db", self.cluster.must(*words, "-dry-run"))
         with concurrent.futures.ThreadPoolExecutor() as pool:

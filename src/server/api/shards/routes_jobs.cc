@@ -48,8 +48,11 @@ void AnswerJobList(const CallPtr& call) {
     jobs.push_back(JobJson(*job, driver.Activity(job->id), driver.Transfers(job->id),
                            driver.IsBlocked(job->id), context.clock.WallNow()));
   }
+  using supervisor::gaps::FillMeters;
+  const auto term = context.data.terms.current();
   const std::vector<Repair> all =
-      ListRepairs(*context.data.census.report(), *cluster, context.clock.WallNow());
+      ListRepairs(*context.data.census.report(), *cluster, context.clock.WallNow(),
+                  term ? term->Keep<FillMeters>()->Read() : FillMeters::Readings());
   boost::json::array repairs;
   for (const Repair& repair : all | std::views::take(kListedRepairsMax)) {
     repairs.push_back(boost::json::object{{"kind", repair.is_fill ? "fill" : "recomputation"},

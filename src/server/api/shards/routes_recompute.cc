@@ -17,7 +17,7 @@
 #include "server/api/shards/job_parameters.h"
 #include "store/execute_and_wait.h"
 #include "supervisor/gaps/environment.h"
-#include "supervisor/gaps/result_gaps.h"
+#include "supervisor/gaps/results/result_gaps.h"
 
 namespace almanac::server::routes {
 

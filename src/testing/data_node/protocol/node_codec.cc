@@ -48,9 +48,6 @@ Result<WriteShardRequest> DecodeWriteShardRequest(std::string_view message) {
 Result<MeasurementNamesRequest> DecodeMeasurementNamesRequest(std::string_view message) {
   return DecodeAs<MeasurementNamesRequest>(message, "measurement names request");
 }
-Result<BackupShardRequest> DecodeBackupShardRequest(std::string_view message) {
-  return DecodeAs<BackupShardRequest>(message, "backup shard request");
-}
 Result<CopyShardRequest> DecodeCopyShardRequest(std::string_view message) {
   return DecodeAs<CopyShardRequest>(message, "copy shard request");
 }

@@ -31,7 +31,6 @@ struct MeasurementNamesAnswer {
 [[nodiscard]] Result<WriteShardRequest> DecodeWriteShardRequest(std::string_view message);
 [[nodiscard]] Result<MeasurementNamesRequest> DecodeMeasurementNamesRequest(
     std::string_view message);
-[[nodiscard]] Result<BackupShardRequest> DecodeBackupShardRequest(std::string_view message);
 [[nodiscard]] Result<CopyShardRequest> DecodeCopyShardRequest(std::string_view message);
 [[nodiscard]] Result<RemoveShardRequest> DecodeRemoveShardRequest(std::string_view message);
 [[nodiscard]] Result<RemoveHintedHandoffRequest> DecodeRemoveHintedHandoffRequest(
