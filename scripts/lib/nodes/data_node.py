@@ -297,18 +297,6 @@ class DataNode:
         return [{"series": series.get("name", ""), **dict(zip(series["columns"], row, strict=True))}
                 for series in result.get("series", []) for row in series.get("values", [])]
 
-    def delete(self, statement: str, database: str) -> None:
-        """Repeats a refused delete, as the manual asks of a script. Any other error is raised at once."""
-        deadline = time.monotonic() + pc.patiently(60)
-        while True:
-            try:
-                self.query(statement, database, timeout=pc.patiently(90))
-                return
-            except RequestError as error:
-                if not error.message.startswith("nothing was deleted") or time.monotonic() > deadline:
-                    raise
-            time.sleep(0.5)
-
     def count(self, database: str, measurement: str = "m", *, policy: str = "", timeout: float = 20,
               credentials: Credentials | None = None) -> int:
         """The number of points with the field `v` in the whole cluster, as this node reads them."""

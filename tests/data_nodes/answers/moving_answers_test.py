@@ -56,7 +56,7 @@ class Case(volume_kit.VolumeCase):
 
     def delete_points(self):
         for node in (self.judge.single.data[0], self.judge.members()[0]):
-            node.delete("DELETE FROM m WHERE s = '3'", DATABASE)
+            scenario.delete(node, "DELETE FROM m WHERE s = '3'", DATABASE)
         self.points = self.judge.single.data[0].count(DATABASE)
 
     def owner_sets(self):
@@ -318,9 +318,9 @@ class OldVolumes(Case):
         self.wait_readiness(second, "incomplete")
         self.assert_ends(self.start("heal"))
         # This empties every shard, and the newest group gets another owner, as if the home had been away.
-        first.delete("DELETE FROM m", DATABASE)
+        scenario.delete(first, "DELETE FROM m", DATABASE)
         for name in {"net", *(f"new{batch + 1}" for batch in range(self.judge.batches))}:
-            first.delete(f"DELETE FROM {name}", DATABASE)
+            scenario.delete(first, f"DELETE FROM {name}", DATABASE)
         self.choose_homes(first, third)
         self.write_new_group()
         self.choose_homes(first, second)

@@ -88,7 +88,7 @@ class Truncation(job_kit.JobCase):
         self.assertEqual((repeated("plain"), repeated("rare")), (0, 0))
         self.assertGreater(repeated("again"), 0)
         span = f"WHERE time >= {first} AND time < {first + 4 * SECOND}"
-        node.delete(f"DELETE FROM again {span}", DATABASE)
+        scenario.delete(node, f"DELETE FROM again {span}", DATABASE)
         node.query(select("again", span), DATABASE)
         pc.wait_for("the results are back", lambda: len(node.query(f"SELECT * FROM again {span}", DATABASE)) == 4)
         self.assertEqual(repeated("again"), 0)

@@ -332,7 +332,7 @@ class Listing(unittest.TestCase):
             Path(cluster.root, "password").write_text("word", encoding="ascii")
             backup_kit.back_up(cluster, "-data-user", "ann", "-data-pwd-file", os.path.join(cluster.root, "password"))
             # Only the statistics can confirm that a copy has no files.
-            node.delete("DROP MEASUREMENT m", DATABASE)
+            scenario.delete(node, "DROP MEASUREMENT m", DATABASE)
             pc.wait_for("the file is gone", lambda: not disk_kit.files_of(node, DATABASE, 1, ".tsm"))
             warned = backup_kit.back_up(cluster, status=backup_kit.WITH_DOUBTS)
             self.assertEqual(warned.warnings.count("the backup may lack"), 2)

@@ -151,7 +151,7 @@ class LostShards(Case):
         self.operator.back_up()
         corrections = [line.replace(" v=", " v=7") for line in OLD[:100]]
         node.write(DATABASE, corrections)
-        node.delete("DROP MEASUREMENT dropped", DATABASE)
+        scenario.delete(node, "DROP MEASUREMENT dropped", DATABASE)
         self.cluster.let_the_leader_see()
         node.stop()
         volume = volume_kit.save_volume(node)

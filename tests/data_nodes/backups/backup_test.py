@@ -51,7 +51,7 @@ class Backups(unittest.TestCase):
             estimate = json.loads(cluster.must("backup", "-estimate", "-o", "json", first.directory))
             self.assertEqual((estimate["shards"], estimate["copied"]), (3, 1))
             self.assertEqual(back_up(cluster).answer["copied"], 1)
-            cluster.data[0].delete(f"DELETE FROM system WHERE time >= {START + DAY + 10**11}", "db")
+            scenario.delete(cluster.data[0], f"DELETE FROM system WHERE time >= {START + DAY + 10**11}", "db")
             last = back_up(cluster)
             self.assertEqual((last.values(), last.answer["copied"]), (owned_values(cluster, "db"), 2))
             self.assertEqual(len(last.values()), 6 * 30 * 4)

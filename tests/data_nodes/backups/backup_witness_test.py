@@ -135,7 +135,7 @@ class HiddenStatistics(unittest.TestCase):
             self.assertEqual((at_rest.answer["unconfirmed"], at_rest.manifest["files"][0]["proof"]), ([], "stream"))
 
             # Only the statistics can confirm that a copy has no files.
-            node.delete("DROP MEASUREMENT m1", "db")
+            scenario.delete(node, "DROP MEASUREMENT m1", "db")
             scenario.pc.wait_for("the file is gone", lambda: not disk_kit.files_of(node, "db", shard, ".tsm"))
             for _ in range(2):
                 saved = back_up(cluster, "-keep", "1", status=WITH_DOUBTS)

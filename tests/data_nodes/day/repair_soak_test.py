@@ -12,6 +12,7 @@ import os
 import shutil
 import threading
 import time
+from pathlib import Path
 
 import disk_kit
 import gap_kit
@@ -20,7 +21,7 @@ import power_kit
 from certificate_kit import self_signed
 from gap_kit import SECOND
 from power_kit import mounts
-from scenario import data_node, pc
+from scenario import data_node
 from status_kit import codes, status, wait_status
 
 MEGABYTES = int(os.environ.get("ALMANAC_MEGABYTES", "1000"))
@@ -58,6 +59,11 @@ class RepairSoak(gap_soak_test.Soak):
             self.jobs.enter_context(self.repeated(job, pause))
         (owners,) = self.cluster.shards("db").values()
         return sorted(self.cluster.data, key=lambda node: node not in owners)
+
+    def tearDown(self):
+        print(*(self.cluster.ctl(*words).stdout[:6000] for words in (["status", "-v"], ["jobs"])), sep="\n")
+        for server in self.cluster.nodes:
+            print(*[line for line in Path(server.log).read_text().splitlines() if "fill" in line][-30:], sep="\n")
 
     @contextlib.contextmanager
     def repeated(self, job, pause):
@@ -116,7 +122,7 @@ class RepairSoak(gap_soak_test.Soak):
             reason["code"] == "continuous-query-gap" and "broken" in reason["text"] for reason in found["reasons"]),
             600, 2)
         self.assertEqual(codes(status(self.cluster)), {"continuous-query-gap"})
-        self.assertRegex(self.cluster.must("entropy", "show", timeout=pc.patiently(900)), r"shards: no differences")
+        self.assertRegex(self.cluster.ctl("entropy", "show", "-wait", "15m", timeout=900).stdout, r"shards: no differences")
         for node in nodes:
             self.assertEqual([name for name in DATABASES if node.count(name, "kept") < self.acknowledged[name]], [])
             self.assertEqual(node.query(f"SELECT v FROM passing WHERE time < {self.deleted_until}", "d1"), [])

@@ -141,7 +141,7 @@ class CutHandoff(unittest.TestCase):
                                                                                                           "show", "1"),
                          "(?s)skipped.*s=7.*2023-07-11")
         self.assertEqual((numbers_on(self.sender), numbers_on(self.target)), ([0, 5, 6], [0, 5, 6, 7]))
-        self.target.delete(f"DELETE FROM m WHERE time = {START - 126 * DAY}", DATABASE)
+        scenario.delete(self.target, f"DELETE FROM m WHERE time = {START - 126 * DAY}", DATABASE)
         self.assertEqual(numbers_on(self.target), [0, 5, 6])
 
 

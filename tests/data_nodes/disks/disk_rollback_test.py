@@ -49,7 +49,7 @@ class Markers(Case):
         for node in (kept, restored):
             node.wait_up()
         pc.wait_for("a new epoch", lambda: not restored.markers() & markers, 30, 0.2)
-        kept.delete("DROP MEASUREMENT dropped", DATABASE)
+        scenario.delete(kept, "DROP MEASUREMENT dropped", DATABASE)
         self.swap(restored, snapshot)
         self.wait_disk_event("old")
         self.assert_ends(self.wait_for_job(), "refused")

@@ -75,7 +75,7 @@ class OtherDisks(Case):
                 kept, swapped = self.begin_marked(index=index)
                 volume = self.swap(swapped)
                 self.assert_ends(self.wait_for_job())
-                kept.delete("DROP MEASUREMENT m", DATABASE)
+                scenario.delete(kept, "DROP MEASUREMENT m", DATABASE)
                 write_to_all(kept, range(1000, 1100))
                 self.swap(swapped, volume)
                 self.assertNotEqual(status(self.cluster)["verdict"], "ok")
@@ -114,7 +114,7 @@ class OtherDisks(Case):
         self.cluster.let_the_leader_see()
         for node in (kept, swapped):
             node.flush_shard(1)   # A real node would keep its log, and list that size.
-        kept.delete("DROP MEASUREMENT m", DATABASE)
+        scenario.delete(kept, "DROP MEASUREMENT m", DATABASE)
         pc.wait_for("the copies are empty", lambda: not any(
             node.flush_shard(1) and node.shards()[1]["size"] for node in (kept, swapped)), 60, 0.5)
         self.cluster.let_the_leader_see()

@@ -96,7 +96,7 @@ class StruckJobs(VolumeCase):
         kept, restored = self.begin_together(2, {**KEYS, **job_kit.SLOW})
         kept.write(DATABASE, [f"dropped v=1i {START}"], consistency="all")
         volume = self.snapshot(restored)
-        restored.delete("DROP MEASUREMENT dropped", DATABASE)
+        scenario.delete(restored, "DROP MEASUREMENT dropped", DATABASE)
         restored.write(DATABASE, job_kit.bulk()[:300], consistency="all")
         job = self.start("entropy", "repair", "1")
         self.wait_step(job, "merge")

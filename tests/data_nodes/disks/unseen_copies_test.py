@@ -53,7 +53,7 @@ class UnseenCopies(unittest.TestCase):
         self.assertRaises(data_node.RequestError, node.write, DATABASE, lines([9], day))
         wait_status(self.cluster, "the shard is reported",
                     lambda found: self.read_statistics() or {"shards-lost", "shards-unavailable"} & codes(found), 60, 1)
-        node.delete("DROP MEASUREMENT m", "dormant")
+        scenario.delete(node, "DROP MEASUREMENT m", "dormant")
 
     def test_errors_of_clients_create_no_shard(self):
         self.assert_errors_create_no_shard(self.begin(2))
@@ -71,7 +71,7 @@ class UnseenCopies(unittest.TestCase):
                 self.read_statistics()
                 time.sleep(1)
             self.assertEqual([set(node.shards()) for node in nodes], before, wrong)
-        nodes[0].delete("DROP MEASUREMENT m", "dormant")
+        scenario.delete(nodes[0], "DROP MEASUREMENT m", "dormant")
         self.assertEqual(nodes[0].count("dormant"), 0)
 
     def test_handoff_names_the_hidden_shard_among_other_writes_and_errors(self):

@@ -226,6 +226,19 @@ def isolate() -> None:
     IS_ISOLATED = True
 
 
+def delete(node: data_node.DataNode, statement: str, database: str) -> None:
+    """Repeats a refused delete, as the manual asks of a script. Any other error is raised at once."""
+    deadline = time.monotonic() + pc.patiently(60)
+    while True:
+        try:
+            node.query(statement, database, timeout=pc.patiently(90))
+            return
+        except data_node.RequestError as error:
+            if not error.message.startswith("nothing was deleted") or time.monotonic() > deadline:
+                raise
+        time.sleep(0.5)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("--nodes", choices=("fake", "real"), default="fake")

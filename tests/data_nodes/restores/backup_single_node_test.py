@@ -25,7 +25,7 @@ class SingleNode(unittest.TestCase):
             texts = [f'logs,host=h0 text="{random.randbytes(1000).hex()}" {START + n}' for n in range(800)]
             node.write(DATABASE, metrics() + texts, consistency="all")
             back_up(cluster)
-            node.delete(f"DELETE FROM system WHERE time >= {START + DAY + 10**11}", DATABASE)
+            scenario.delete(node, f"DELETE FROM system WHERE time >= {START + DAY + 10**11}", DATABASE)
             node.write(DATABASE, f"system,host=h0 load=-1.5 {START}", consistency="all")
             saved = back_up(cluster)
             single.restore(saved.directory)
@@ -41,7 +41,7 @@ class SingleNode(unittest.TestCase):
             self.assertEqual(restored, {place: value for shard, (owner,) in cluster.shards(DATABASE).items()
                                         for place, value in owner.read_shard(DATABASE, shard).items()})
 
-            single.delete(f"DELETE FROM system WHERE time = {START}", DATABASE)
+            single.query(f"DELETE FROM system WHERE time = {START}", DATABASE)
             theirs = os.path.join(cluster.root, "theirs")
             single.back_up(theirs)
             self.assertIn("intact", cluster.must("backup", "-verify", theirs))

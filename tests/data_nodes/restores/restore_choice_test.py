@@ -28,7 +28,7 @@ class Choice(MergeCase):
         cluster, (node, saved) = self.cluster, self.begin()
         backup = back_up(cluster)
         for name in ("cpu", "system", "disk"):
-            node.delete(f"DROP MEASUREMENT {name}", "db")
+            scenario.delete(node, f"DROP MEASUREMENT {name}", "db")
         both = merge(backup.directory, "-measurement", "disk", "-measurement", "cpu")
         self.refused(cluster, 1, "no values for -db db -measurement sistem;.*\ndid you mean system",
                      *both, "-measurement", "sistem")
@@ -55,7 +55,7 @@ class Choice(MergeCase):
         words = merge(full.directory, "-measurement", "cpu", "-measurement", "system")
         self.assertEqual(cluster.ctl(*words, "-dry-run").stderr, "")
 
-        node.delete("DROP MEASUREMENT cpu", "db")
+        scenario.delete(node, "DROP MEASUREMENT cpu", "db")
         back_up(cluster)
         older = f"older backup {Path(before.answer['path']).name} holds {2 * CPU_VALUES} values of measurement \"cpu\""
         self.refused(cluster, 1, older + ", and the newest only 0", *words)

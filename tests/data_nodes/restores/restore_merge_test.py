@@ -82,8 +82,8 @@ class DroppedMeasurement(MergeCase):
             directory = kit.back_up(cluster)
             with shard_load.Load(nodes, "db", levels=["all"]) as load:
                 load.wait_for(50)
-                nodes[1].delete('DROP MEASUREMENT "' + ODD.replace('"', '\\"') + '"', "db")
-                nodes[1].delete("DROP MEASUREMENT system", "db")
+                scenario.delete(nodes[1], 'DROP MEASUREMENT "' + ODD.replace('"', '\\"') + '"', "db")
+                scenario.delete(nodes[1], "DROP MEASUREMENT system", "db")
                 load.wait_for(50)
                 output = cluster.must(*merge(directory, "-measurement", ODD, "-rate", "20KB"))
                 load.wait_for(50)
@@ -114,7 +114,7 @@ class DroppedMeasurement(MergeCase):
             old.data[0].write("db", f"cpu,cpu=cpu-total,host=h0 usage_idle=7 {START + DAY // 2}")
             kit.values_of(old, "db")  # The flush puts the next value in a second file.
             old.data[0].write("db", f"cpu,cpu=cpu-total,host=h0 usage_idle=8 {START + DAY // 2}")
-            old.data[0].delete("DELETE FROM cpu WHERE host = 'h1'", "db")
+            scenario.delete(old.data[0], "DELETE FROM cpu WHERE host = 'h1'", "db")
             saved, directory = kit.values_of(old, "db"), kit.back_up(old)
             new.spread().join_data(3, kit.index_settings("tsi1"))
             new.create_database("db", shard_duration="6h")
@@ -255,7 +255,7 @@ class MisplacedPoints(MergeCase):
             saved, directory = kit.values_of(cluster, "db"), kit.back_up(cluster)
             cluster.write_command("TruncateShardGroups", Timestamp=START + DAY + 10**11)
             self.assertNotIn("live shard", cluster.must(*merge(directory, "-end", "2023-11-14T23:00:00Z")))
-            node.delete("DROP MEASUREMENT system", "db")
+            scenario.delete(node, "DROP MEASUREMENT system", "db")
             for _ in range(2):
                 cluster.must(*merge(directory))
                 self.check_each_exists_once(cluster, saved)
@@ -312,7 +312,7 @@ class Rejections(MergeCase):
                 node.write("db", [f"{name},host=h{host} v=1 {START + n}" for host in range(4) for n in range(50)])
             directory = kit.back_up(cluster)
             for name in ("a", "b"):
-                node.delete(f"DROP MEASUREMENT {name}", "db")
+                scenario.delete(node, f"DROP MEASUREMENT {name}", "db")
             node.write("db", [f"c,host=h{host} v=1 {START}" for host in range(4)])
             self.assertEqual(self.rejected(cluster, *merge(directory)), (200, [("node-limit", "b", "", 200)]))
             self.assertEqual((node.count("db", "a"), node.count("db", "b")), (200, 0))
@@ -325,7 +325,7 @@ class Obstacles(MergeCase):
             kit.fill(cluster, "db", days=1)
             saved, directory = kit.values_of(cluster, "db"), kit.back_up(cluster)
             (shard,) = cluster.shards("db")
-            first.delete("DROP MEASUREMENT cpu", "db")
+            scenario.delete(first, "DROP MEASUREMENT cpu", "db")
             second.stop()
             self.refused(cluster, 1, f"{second.tcp} owns shard {shard}, and does not respond", *merge(directory))
             self.assertIn("Problem: data node", cluster.ctl(*merge(directory, "-dry-run")).stdout)
@@ -398,7 +398,7 @@ class IdleCopies(MergeCase):
             nodes[0].write("db", [f"m v={n}i {START + n}" for n in range(1010)] + [f"kept v=1i {START}"],
                            consistency="all")
             saved, directory = kit.values_of(cluster, "db"), kit.back_up(cluster)
-            nodes[0].delete("DROP MEASUREMENT m", "db")
+            scenario.delete(nodes[0], "DROP MEASUREMENT m", "db")
             mark = Path(nodes[1].data_dir, "db/rp/1/drops-write")
             mark.touch()
             self.assertIn("Merged 1010 values", cluster.must(*merge(directory, "-measurement", "m")))

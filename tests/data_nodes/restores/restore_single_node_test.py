@@ -62,7 +62,7 @@ class MoveFromSingleNode(unittest.TestCase):
             directory = pathlib.Path(cluster.root, "backup")
             single.back_up(os.fspath(directory))
             time.sleep(1)  # The names of backups count seconds.
-            single.delete(f"DELETE FROM system WHERE time >= {START + DAY + 10**11}", "db")
+            single.query(f"DELETE FROM system WHERE time >= {START + DAY + 10**11}", "db")
             single.back_up(os.fspath(directory), "-database", "db")
 
             # InfluxDB records no checksum, so only the archive's own reveal this.
@@ -108,7 +108,7 @@ class MoveFromSingleNode(unittest.TestCase):
                 self.assertEqual(kit.query_results(node, "db"), kit.query_results(single, "db"))
 
             restored = kit.values_of(cluster, "db")
-            node.delete("DROP MEASUREMENT system", "db")
+            scenario.delete(node, "DROP MEASUREMENT system", "db")
             cluster.must("restore", "-merge", "-y", "-db", "db", "-measurement", "system", os.fspath(directory))
             self.assertEqual(kit.values_of(cluster, "db"), restored)
 
@@ -129,7 +129,7 @@ class MoveFromSingleNode(unittest.TestCase):
             single.back_up(directory, *since)
             # InfluxDB compacts a tombstone away within a second, so the test adds it to the increment.
             first = START + DAY + 10**11
-            single.delete(f"DELETE FROM system WHERE time >= {first}", "db")
+            single.query(f"DELETE FROM system WHERE time >= {first}", "db")
             write_lone_tombstone(max(pathlib.Path(directory).glob("*.s2.tar.gz")), first)
 
             self.assertNotIn("damaged", cluster.must("backup", "-verify", directory))
@@ -165,7 +165,7 @@ class MoveFromSingleNode(unittest.TestCase):
                     single.write("db", [f"m v=-1 {START + n}"])
                     single.back_up(directory if n == 2 else f"{directory}-flush{n}")
                 since = one_at_a_time()
-                single.delete("DROP MEASUREMENT m", "db")
+                single.query("DROP MEASUREMENT m", "db")
                 scenario.pc.wait_for("no file is left", lambda: not any(pathlib.Path(single.data_dir).rglob("*.tsm")))
             with single:
                 single.write("db", [f"m v={n} {START + n}" for n in range(3)])
@@ -173,7 +173,7 @@ class MoveFromSingleNode(unittest.TestCase):
                 single.back_up(directory, "-since", since)
             cluster.must("restore", "-unite", "-y", directory)
             self.assertEqual(kit.values_of(cluster, "db"), {(b"m", b"v", START + n): n for n in range(3)})
-            cluster.data[0].delete("DROP MEASUREMENT m", "db")
+            scenario.delete(cluster.data[0], "DROP MEASUREMENT m", "db")
             cluster.must("restore", "-merge", "-unite", "-y", "-db", "db", directory)
             self.assertEqual(kit.values_of(cluster, "db"), {(b"m", b"v", START + n): n for n in range(3)})
 

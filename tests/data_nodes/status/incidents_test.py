@@ -76,7 +76,7 @@ class Disks(IncidentCase):
         disk_kit.restart(rolled_back, lambda: volumes.append(volume_kit.save_volume(rolled_back)))
         pc.wait_for("a new marker", lambda: self.operator.status() and not markers & rolled_back.markers(), 60, 0.5)
         volume_kit.write_to_all(kept, range(1000, 1100))
-        kept.delete(f"DELETE FROM m WHERE time < {START + 100}", DATABASE)
+        scenario.delete(kept, f"DELETE FROM m WHERE time < {START + 100}", DATABASE)
         disk_kit.restart(rolled_back, lambda: volume_kit.mount(rolled_back, volumes[0]))
         self.operator.sees("shards-under-replicated")
         self.finish(OLD[100:] + NEW, consents=["strays delete"])

@@ -96,7 +96,7 @@ class Usage(job_kit.JobCase):
         self.assertEqual((self.breakdown()["busy-shards"], disk_kit.files_of(node, DATABASE, 2, ".tsm")), ([2], []))
         self.assertEqual(series_by_name(self.breakdown("-flush")), {"m": 8, "new": 1})
 
-        node.delete("DROP MEASUREMENT new", DATABASE)
+        scenario.delete(node, "DROP MEASUREMENT new", DATABASE)
         self.assertEqual(series_by_name(self.breakdown("-flush")), {"m": 8})
         with disk_kit.one_free_descriptor(node):
             # The tool's first connection takes that descriptor, so its requests time out, for about 90 s in all.

@@ -115,7 +115,7 @@ class Findings(job_kit.JobCase):
         self.assertIn("if a node missed a DELETE", self.cluster.must("heal", "-dry-run", "-o", "json"))
         self.assertIn("if a node missed a DELETE",
                       self.cluster.must("move-shard", second.tcp, self.add().tcp, "1", "-dry-run", "-o", "json"))
-        second.delete(f"DELETE FROM m WHERE time < {START + 100}", DATABASE)
+        scenario.delete(second, f"DELETE FROM m WHERE time < {START + 100}", DATABASE)
         wait_verified(self.cluster)
         self.assert_only_on([first, second], range(100, 1000))
         operator.finish({DATABASE: lines(range(100, 1000))})

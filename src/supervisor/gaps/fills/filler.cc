@@ -156,7 +156,10 @@ void FillGaps(const GapEnvironment& env, store::LeaderTerm& term,
   }
   const auto turns = term.Keep<FillTurns>();
   for (auto& [shard, work] : due) {
-    std::ranges::stable_sort(work.gaps, {}, &CopyGap::is_last_minute);
+    // Deletes and complete answers wait for the ranges, which take seconds.
+    std::ranges::stable_sort(work.gaps, {}, [&](const CopyGap& gap) {
+      return std::pair(TakesAnyAge(*cluster, gap), gap.is_last_minute());
+    });
     if (!turns->TryBegin(shard, work, env.clock.Now())) continue;
     const auto task = [&env, &term, turns, shard, work] {
       const FillEnd end = DoWork(env, term, shard, work);
