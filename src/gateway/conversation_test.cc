@@ -113,6 +113,23 @@ TEST_F(GatewayConversation, PointsAreLoggedOnlyWhileTheirShardIsBehind) {
                          wire::PointId(DigestOf("m,host=a"), -999'999'999)}));
 }
 
+TEST_F(GatewayConversation, OnlyAWriteOfANamedPointRacesADelete) {
+  const std::vector shards{ShardId(300)};
+  const auto races = [&](std::uint64_t nanos) {
+    Open(WriteOf(
+        {PointAt(kEpochSeconds, 1), PointAt(kEpochSeconds, nanos), PointAt(kEpochSeconds, 2)}));
+    return shared_.traffic.TakeWritten(shards, /*watches=*/true) == shards;
+  };
+  shared_.traffic.Watch(shards, std::make_shared<Traffic::PointFilter::element_type>(
+                                    [](std::string_view series, std::int64_t time) {
+                                      return series == "m,host=a" && time == 7;
+                                    }));
+  EXPECT_FALSE(races(6));
+  EXPECT_TRUE(races(7));
+  shared_.traffic.Watch(shards, nullptr);
+  EXPECT_TRUE(races(6));
+}
+
 TEST_F(GatewayConversation, AnExcerptFollowsTheNodesFlushOrElseTheNodeStreams) {
   using wire::data_node::BackupShardRequest;
   const std::string request =

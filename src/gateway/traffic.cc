@@ -69,17 +69,30 @@ Instant Traffic::LastWriteTo(const std::string& database) const {
   return written_at_.at(std::hash<std::string>()(database) % written_at_.size());
 }
 
-void Traffic::NotePeerWrite(ShardId shard) {
+void Traffic::Watch(const std::vector<ShardId>& shards, const PointFilter& filter) {
   const std::lock_guard lock(mutex_);
-  if (const auto found = is_written_.find(shard); found != is_written_.end()) found->second = true;
+  for (const ShardId shard : shards) watched_[shard] = {false, filter};
+}
+
+Traffic::PointFilter Traffic::FilterOf(ShardId shard) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = watched_.find(shard);
+  return found == watched_.end() ? nullptr : found->second.filter;
+}
+
+void Traffic::NotePeerWrite(ShardId shard, const PointFilter& passed) {
+  const std::lock_guard lock(mutex_);
+  const auto found = watched_.find(shard);
+  if (found != watched_.end() && (!passed || passed != found->second.filter))
+    found->second.is_written = true;
 }
 
 std::vector<ShardId> Traffic::TakeWritten(const std::vector<ShardId>& shards, bool watches) {
   std::vector<ShardId> written;
   const std::lock_guard lock(mutex_);
   for (const ShardId shard : shards) {
-    if (std::exchange(is_written_[shard], false)) written.push_back(shard);
-    if (!watches) is_written_.erase(shard);
+    if (std::exchange(watched_[shard].is_written, false)) written.push_back(shard);
+    if (!watches) watched_.erase(shard);
   }
   return written;
 }

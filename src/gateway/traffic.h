@@ -15,6 +15,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/clock.h"
@@ -69,7 +70,14 @@ class Traffic {
   /// No client's write to the database has been under way since then.
   [[nodiscard]] Instant LastWriteTo(const std::string& database) const;
 
-  void NotePeerWrite(ShardId shard);
+  /// Whether a statement names a point. `series` is escaped.
+  using PointFilter =
+      std::shared_ptr<const std::function<bool(std::string_view series, std::int64_t time)>>;
+  /// Begins to watch the shards. With a filter, a write that has passed it does not count.
+  void Watch(const std::vector<ShardId>& shards, const PointFilter& filter);
+  [[nodiscard]] PointFilter FilterOf(ShardId shard) const;
+  /// `passed`, if set, has selected none of the write's points so far.
+  void NotePeerWrite(ShardId shard, const PointFilter& passed = nullptr);
   /// Returns those of the shards that have had such a write since the last call with `watches`.
   [[nodiscard]] std::vector<ShardId> TakeWritten(const std::vector<ShardId>& shards, bool watches);
 
@@ -77,6 +85,11 @@ class Traffic {
   std::function<void()> on_lift = [] {};
 
  private:
+  struct Watched {
+    bool is_written = false;
+    PointFilter filter{};
+  };
+
   void End(std::list<Entry>& list, std::list<Entry>::iterator entry);
   [[nodiscard]] std::optional<Instant> FindBar(const Scope& scope) const;
 
@@ -84,7 +97,7 @@ class Traffic {
   mutable std::mutex mutex_;  ///< Guards the rest.
   std::list<Entry> passes_;
   std::list<Entry> bars_;
-  std::map<ShardId, bool> is_written_;
+  std::map<ShardId, Watched> watched_;
   /// By a hash of the database's name, because anybody can send any name.
   std::array<Instant, 256> written_at_{};
 };

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <optional>
 #include <utility>
 
 #include "gateway/rules.h"
@@ -175,18 +176,18 @@ void WriteCheck::EndPointPart(std::string_view text) {
   if (part_ == Part::kTime) {
     const std::optional<std::int64_t> time = ParseNodeTime(text);
     is_damaged_ = !time;
-    if (time && series_) on_point(*series_, *time);
+    if (time && !series_.empty()) on_point(series_, *time);
     return Expect(Part::kTag);
   }
   if (part_ == Part::kKey) {
-    series_ = DigestOf(text);
+    series_ = text;
     return Expect(Part::kFieldsLength, kPointLengthBytes);
   }
   const std::uint64_t length = BigEndianNumber(text);
   if (part_ == Part::kKeyLength) {
     is_damaged_ = length + kPointLengthBytes > point_left_;
     point_left_ -= length + kPointLengthBytes;
-    series_.reset();
+    series_.clear();
     if (reports_points_ && length > 0 && length <= kSeriesKeyBytesMax)
       return Expect(Part::kKey, length);
     return Expect(Part::kFieldsLength, kPointLengthBytes, length);

@@ -13,11 +13,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
 
-#include "base/digest.h"
 #include "base/strong_id.h"
 
 namespace almanac::gateway {
@@ -41,7 +39,7 @@ class WriteCheck {
 
   /// It is asked once for each write whether `on_point` shall get the write's points.
   std::function<bool(ShardId)> wants_points = nullptr;
-  std::function<void(Digest series, std::int64_t time)> on_point = nullptr;
+  std::function<void(std::string_view series, std::int64_t time)> on_point = nullptr;
 
  private:
   enum class Part : std::uint8_t {
@@ -78,7 +76,7 @@ class WriteCheck {
   std::string database_;
   bool is_damaged_ = false;
   bool reports_points_ = false;
-  std::optional<Digest> series_;  ///< Of the present point, if it is reported.
+  std::string series_;  ///< Of the present point. It is empty unless that is reported.
 };
 
 }  // namespace almanac::gateway

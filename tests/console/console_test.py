@@ -282,6 +282,7 @@ class Console(unittest.TestCase):
     def test_a_replica_that_lacks_points(self):
         with with_consoles(1) as cluster:
             cluster.nodes[0].environment["INFLUXDB_SHARDS_VERIFY_INTERVAL"] = "1s"
+            cluster.nodes[0].environment["INFLUXDB_SHARDS_AUTO_REPAIR"] = "false"  # A fill would end the finding.
             first, second = cluster.form().join_data(2)
             fill(cluster, "db", 2, 2)
             shard = min(cluster.shards("db"))

@@ -40,6 +40,16 @@ Status WithAccessAdvice(Status status) {
   return status;
 }
 
+/// The writes of continuous queries never pause, and each race costs a comparison of the shard.
+Traffic::PointFilter FilterFor(const influxql::Delete& statement) {
+  if (!statement.deletes_points()) return nullptr;
+  const auto kept = std::make_shared<const influxql::Delete>(statement);
+  return std::make_shared<Traffic::PointFilter::element_type>(
+      [kept, selection = Selection(*kept)](std::string_view series, std::int64_t time) {
+        return kept->first <= time && time <= kept->last && selection.Selects(series);
+      });
+}
+
 }  // namespace
 
 Session::Session(const SessionEnvironment& env, wire::DeleteOrder opening)
@@ -258,7 +268,7 @@ Status Session::Hold() {
         return std::string(env_.traffic.HasPassFrom(writes, now) ? "a write is running" : "");
       },
       now + kSlowWriteMax));
-  static_cast<void>(env_.traffic.TakeWritten(shards_, /*watches=*/true));
+  env_.traffic.Watch(shards_, order_.statement.empty() ? nullptr : FilterFor(statement_));
   return {};
 }
 

@@ -32,10 +32,14 @@ class WriteRelay final : public RelayExchange {
     check_.wants_points = [this, &shared = line.shared](ShardId shard) {
       received_at_ = shared.clock.Now();
       shared.deliveries.Expire(received_at_);
-      return shared.gate.MayLackPoints(shard, received_at_);
+      is_logged_ = shared.gate.MayLackPoints(shard, received_at_);
+      passed_ = shared.traffic.FilterOf(shard);
+      return is_logged_ || passed_;
     };
-    check_.on_point = [this](Digest series, std::int64_t time) {
-      line_.shared.deliveries.Add(check_.shard(), series, time, received_at_);
+    check_.on_point = [this](std::string_view series, std::int64_t time) {
+      if (is_logged_)
+        line_.shared.deliveries.Add(check_.shard(), DigestOf(series), time, received_at_);
+      if (passed_ && (*passed_)(series, time)) passed_.reset();
     };
   }
 
@@ -53,7 +57,7 @@ class WriteRelay final : public RelayExchange {
     } else if (!pass_) {
       pass_ = traffic.Pass({Traffic::Kind::kPeerWrite, {}, {check_.shard()}});
     }
-    traffic.NotePeerWrite(check_.shard());
+    traffic.NotePeerWrite(check_.shard(), passed_);
     line_.ToNode().Append(all.substr(0, passed));
     if (check_.has_withheld()) line_.has_asker_ended = true;
   }
@@ -74,7 +78,9 @@ class WriteRelay final : public RelayExchange {
 
  private:
   WriteCheck check_;
-  Instant received_at_;
+  Instant received_at_;  ///< These three are of the present write.
+  bool is_logged_ = false;
+  Traffic::PointFilter passed_;
   Traffic::Ticket pass_;  ///< Until the node has answered.
 };
 

@@ -31,29 +31,29 @@ constexpr std::ptrdiff_t kWholeShardsAtOnce = 2;
 struct ShardWork {
   std::vector<model::RecordedDelete> statements{};  ///< They have left the owners unequal.
   std::vector<CopyGap> gaps{};
+  std::vector<CopyGap> whole_gaps{};  ///< Their fills take points of any age.
   std::vector<std::shared_ptr<LateCopy>> late_copies{};
-  bool reads_whole_shard = false;
 };
 
 /// Each term of leadership has its own. Thread-safe.
 class FillTurns {
  public:
-  /// False if the shard has its turn already, or must wait for one. A new gap ends a pause.
-  bool TryBegin(ShardId shard, const ShardWork& work, Instant now) {
+  /// False if the shard has its turn already, or pauses. A new gap ends a pause. It takes out of
+  /// `work` what must wait.
+  bool TryBegin(ShardId shard, ShardWork& work, Instant now) {
     const auto keys = work.gaps | std::views::transform([](auto& gap) { return KeyOf(gap); }) |
                       std::ranges::to<std::vector>();
     const std::lock_guard lock(mutex_);
     std::erase_if(pauses_, [&](auto& each) { return now > each.second.until + kFillPauseMax; });
     const auto pause = pauses_.find(shard);
     const auto is_known = [&](auto& key) { return std::ranges::contains(pause->second.gaps, key); };
-    if (running_.contains(shard) ||
-        (pause != pauses_.end() && now < pause->second.until &&
-         std::ranges::all_of(keys, is_known)) ||
-        (work.reads_whole_shard &&
-         std::ranges::count(std::views::values(running_), true) >= kWholeShardsAtOnce)) {
+    if (running_.contains(shard) || (pause != pauses_.end() && now < pause->second.until &&
+                                     std::ranges::all_of(keys, is_known))) {
       return false;
     }
-    running_[shard] = work.reads_whole_shard;
+    if (std::ranges::count(std::views::values(running_), true) >= kWholeShardsAtOnce)
+      work.whole_gaps.clear();
+    running_[shard] = !work.whole_gaps.empty();
     return true;
   }
 
@@ -112,9 +112,14 @@ FillEnd FillAfter(const GapEnvironment& env, store::LeaderTerm& term,
 FillEnd DoWork(const GapEnvironment& env, store::LeaderTerm& term, ShardId shard,
                const ShardWork& work) {
   FillEnd end = FillEnd::kDone;
+  const auto fill_gaps = [&](const std::vector<CopyGap>& gaps) {
+    for (const CopyGap& gap : gaps) end = std::max(end, RunFill(env, term, gap));
+  };
+  // Deletes and complete answers wait for the ranges, which take seconds.
+  fill_gaps(work.gaps);
   for (const model::RecordedDelete& statement : work.statements)
     end = std::max(end, FillAfter(env, term, statement, shard));
-  for (const CopyGap& gap : work.gaps) end = std::max(end, RunFill(env, term, gap));
+  fill_gaps(work.whole_gaps);
   for (const auto& copy : work.late_copies)
     end = std::max(end, term.Keep<HandoffOrder>()->Check(env, term, *copy));
   return end;
@@ -138,8 +143,8 @@ void FillGaps(const GapEnvironment& env, store::LeaderTerm& term,
     if (!env.fills) {
       EndFill(*cluster, gap, CopyGapStage::kFilled, std::nullopt, env.now(), &changes);
     } else if (sees_deletes && WhyNotFill(judge, gap).empty()) {
-      due[gap.shard].gaps.push_back(gap);
-      due[gap.shard].reads_whole_shard |= TakesAnyAge(*cluster, gap);
+      ShardWork& work = due[gap.shard];
+      (TakesAnyAge(*cluster, gap) ? work.whole_gaps : work.gaps).push_back(gap);
     } else if (gap.stage == CopyGapStage::kWriting &&
                env.clock.Now() > term.began_at() + kResumeWithin) {
       EndFill(*cluster, gap, CopyGapStage::kOpen, std::nullopt, env.now(), &changes);
@@ -156,10 +161,7 @@ void FillGaps(const GapEnvironment& env, store::LeaderTerm& term,
   }
   const auto turns = term.Keep<FillTurns>();
   for (auto& [shard, work] : due) {
-    // Deletes and complete answers wait for the ranges, which take seconds.
-    std::ranges::stable_sort(work.gaps, {}, [&](const CopyGap& gap) {
-      return std::pair(TakesAnyAge(*cluster, gap), gap.is_last_minute());
-    });
+    std::ranges::stable_sort(work.gaps, {}, &CopyGap::is_last_minute);
     if (!turns->TryBegin(shard, work, env.clock.Now())) continue;
     const auto task = [&env, &term, turns, shard, work] {
       const FillEnd end = DoWork(env, term, shard, work);
