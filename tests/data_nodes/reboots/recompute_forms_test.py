@@ -102,6 +102,10 @@ class Forms(gap_kit.GapCase):
         self.node.write("db", [f"m v=1i {(now + step) * SECOND}" for step in range(300)] + ['typed sum="text"'],
                         consistency="all")
         self.create("sound", "sum(v)", "m GROUP BY time(1s)")
+        first = int(time.time()) + 2
+        for second in range(first, first + 10):
+            self.correct("sound", pc.wait_for("it runs", lambda: self.values("sound", second, second + 1), 10))
+        time.sleep(2)
         self.create("raw", "v", "m GROUP BY time(1s)")
         self.create("limited", "v", "m GROUP BY time(1s) LIMIT 1")
         self.create("typed", "sum(v)", "m GROUP BY time(1s)")
@@ -110,11 +114,13 @@ class Forms(gap_kit.GapCase):
             return " ".join(reason["text"] for reason in found["reasons"] if reason["code"] == "continuous-query-gap")
         wait_status(self.cluster, "each is named", lambda found: all(
             word in warnings(found) for word in ("aggregate function", "type conflict", "query limited ")), 90, 1)
-        time.sleep(25)  # The gaps of all queries from before that time end.
         since = int(time.time())
         for second in range(since, since + 25):
             self.correct("sound", pc.wait_for("it runs", lambda: self.values("sound", second, second + 1), 10))
-        time.sleep(15)
+        for name in ("raw", "limited", "typed"):
+            self.node.query(f"DROP CONTINUOUS QUERY {name} ON db")
+        time.sleep(45)  # The leader reads the count of their last failures.
+        self.assertEqual(list(self.values("sound", first, first + 10).values()), [CORRECTED] * 10)
         self.assertEqual(list(self.values("sound", since, since + 25).values()), [CORRECTED] * 25)
         self.assertNotIn("query sound ", warnings(status(self.cluster)))
 

@@ -31,7 +31,8 @@ void GapMender::Tick() {
       return kBetweenGapRepairs;
     });
   }
-  if (term && !record.results.empty() && recompute_.IsDue()) {
+  if (term && (!record.results.empty() || term->Keep<FailedRuns>()->is_searching()) &&
+      recompute_.IsDue()) {
     recompute_.Start([this, term] {
       return RecomputeGaps(env_, *term, catalog_) ? Duration() : kBetweenGapRepairs;
     });

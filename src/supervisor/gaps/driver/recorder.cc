@@ -94,10 +94,12 @@ void Recorder::AddFailedRuns(const model::Cluster& cluster, const CensusReport& 
     UnixNanos& known_until =
         state.runs_known_until.try_emplace(id, read_at - 3 * kExposureDelay).first->second;
     if (node.reading.value->failed_runs > times.failed_runs) {
-      changes->results.append_range(
+      const auto gaps =
           failed.GapsFor({cluster, catalog_.Of(cluster), env_.now()},
                          {std::max(known_until, times.started), node.reading.received.unix_nanos},
-                         node.reading.value->failed_runs - times.failed_runs));
+                         node.reading.value->failed_runs - times.failed_runs);
+      if (!gaps) continue;
+      changes->results.append_range(*gaps);
       times.failed_runs = node.reading.value->failed_runs;
       changes->nodes.push_back(std::move(times));
       known_until = read_at - kExposureDelay;

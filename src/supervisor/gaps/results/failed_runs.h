@@ -3,8 +3,8 @@
 //
 // Which continuous queries the failed runs of a node belong to. Its statistics only count them.
 //
-// A failure that no known query explains is a gap of all queries. Its recomputation shows which
-// queries fail, and their later failures are gaps of their own.
+// A failure that no known query explains starts a *search*, which tries each query that was due.
+// Only a failure that the search cannot explain either is a gap of all queries.
 //
 // Layer: supervisor/gaps/results. No I/O.
 #pragma once
@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -29,13 +30,17 @@ class FailedRuns {
     kUnparsed,  ///< A node counts a failure each time it looks whether the query is due.
   };
 
-  /// The gaps for `count` failures in runs that began within `times`.
-  [[nodiscard]] std::vector<model::ResultGap> GapsFor(const ResultFacts& facts, Range times,
-                                                      std::uint64_t count);
+  /// The gaps for `count` failures in runs that began within `times`. It returns nothing during a
+  /// search; call it again then.
+  [[nodiscard]] std::optional<std::vector<model::ResultGap>> GapsFor(const ResultFacts& facts,
+                                                                     Range times,
+                                                                     std::uint64_t count);
 
-  /// Whether the query may be the cause of a failure, and has yet to be examined.
+  [[nodiscard]] bool is_searching() const;
+  /// Whether the search must try the query.
   [[nodiscard]] bool IsSuspect(const RerunQuery& query) const;
-  void Note(const RerunQuery& query, Finding finding);
+  void EndSearch();
+  void Note(const RerunQuery& query, Finding finding, UnixNanos now);
 
  private:
   /// The database, the name and the SELECT, so that a new text has no finding.
@@ -44,9 +49,21 @@ class FailedRuns {
     return {query.database, query.name, query.select.text};
   }
 
+  struct Failing {
+    Finding finding;
+    Schedule schedule;
+    UnixNanos until = model::kMaxTime;  ///< It has been mended, dropped or accepted by then.
+    bool has_had_gap = false;
+  };
+  struct Search {
+    Range due;
+    UnixNanos deadline = 0;
+    bool has_ended = false;
+  };
+
   mutable std::mutex mutex_;
-  std::map<Key, Finding> findings_;
-  bool has_unexplained_ = false;
+  std::map<Key, Failing> failing_;
+  std::optional<Search> search_;
 };
 
 }  // namespace almanac::supervisor::gaps

@@ -43,26 +43,6 @@ FailedRuns::Finding FindingOf(const Result<datanode::RowTimes>& rows) {
   return rows.error().code == ErrorCode::kRejected ? kFails : kSound;
 }
 
-/// Finds the failing queries among those that the leader may not run, as far as a node's plan
-/// shows.
-void ExamineSuspects(const GapEnvironment& env, store::LeaderTerm& term, const ResultFacts& facts) {
-  const auto failed = term.Keep<FailedRuns>();
-  const model::Lease* lease =
-      FindLease(*facts.cluster.private_state().leases, model::kContinuousQuerier);
-  const auto report = env.ReportOf(term);
-  const DataNodeReport* holder = lease != nullptr && report ? report->Find(lease->owner) : nullptr;
-  if (holder == nullptr || holder->state == DataNodeState::kDown) return;
-  for (const ResultGap& gap : model::GapsOf(facts.cluster).results) {
-    const RerunQuery* query = facts.queries.Find(gap.database, gap.query);
-    if (gap.stage <= Stage::kPending || query == nullptr || !failed->IsSuspect(*query)) continue;
-    const std::string statement = query->Explanation();
-    if (statement.empty()) continue;
-    const auto rows = env.run_statement(holder->node, gap.database, statement, term.stop());
-    if (!rows && rows.error().code == ErrorCode::kUnavailable) return;
-    failed->Note(*query, FindingOf(rows));
-  }
-}
-
 class Turn {
  public:
   Turn(const GapEnvironment& env, store::LeaderTerm& term, const ResultFacts& facts,
@@ -134,7 +114,8 @@ class Turn {
     }
     if (next_ == first) return {};
     attempts_.failures = 0;
-    if (next_ >= gap_.until) term_.Keep<FailedRuns>()->Note(query_, FailedRuns::Finding::kSound);
+    if (next_ >= gap_.until)
+      term_.Keep<FailedRuns>()->Note(query_, FailedRuns::Finding::kSound, env_.now());
     return AfterWindows({facts_.cluster, facts_.queries, env_.now()}, query_, gap_, next_);
   }
 
@@ -153,7 +134,7 @@ class Turn {
         env_.run_statement(node, gap_.database, query_.Statement(window), term_.stop());
     if (!rows) {
       if (const auto finding = FindingOf(rows); finding != FailedRuns::Finding::kSound)
-        term_.Keep<FailedRuns>()->Note(query_, finding);
+        term_.Keep<FailedRuns>()->Note(query_, finding, env_.now());
       return std::unexpected(rows.error());
     }
     if (rows->empty()) return almanac::Fail(ErrorCode::kUnavailable, "it has counted no points");
@@ -179,9 +160,44 @@ class Turn {
   std::optional<RepairClaim> claim_;
 };
 
+/// Has a node plan each suspect. If the leader may, it also repeats the interval that has just run,
+/// because some queries fail only when they write.
+void SearchFailingQueries(const GapEnvironment& env, store::LeaderTerm& term,
+                          const QueryCatalog& queries) {
+  const auto failed = term.Keep<FailedRuns>();
+  for (const RerunQuery& query : queries.all()) {
+    if (!failed->IsSuspect(query)) continue;
+    const auto report = env.ReportOf(term);
+    const auto cluster = env.store.cluster();
+    const model::Lease* lease =
+        FindLease(*cluster->private_state().leases, model::kContinuousQuerier);
+    const DataNodeReport* holder =
+        lease != nullptr && report ? report->Find(lease->owner) : nullptr;
+    if (holder == nullptr || holder->state == DataNodeState::kDown) break;
+    if (const std::string statement = query.Explanation(); !statement.empty()) {
+      const auto rows = env.run_statement(holder->node, query.database, statement, term.stop());
+      if (!rows && rows.error().code == ErrorCode::kUnavailable) break;
+      if (FindingOf(rows) != FailedRuns::Finding::kSound) {
+        failed->Note(query, FindingOf(rows), env.now());
+        continue;
+      }
+    }
+    const ResultFacts facts{*cluster, queries, env.now()};
+    const UnixNanos end = query.schedule.Floor(facts.now);
+    const ResultGap last{0,   query.database,  query.name, query.schedule.Floor(end - 1),
+                         end, Stage::kPending, facts.now};
+    const fitness::Judge judge(fitness::Evidence{*report, *cluster, {facts.now}});
+    Attempts::OfGap attempts;
+    static_cast<void>(Turn(env, term, facts, judge, last, attempts).Run());
+  }
+  failed->EndSearch();
+}
+
 }  // namespace
 
 bool RecomputeGaps(const GapEnvironment& env, store::LeaderTerm& term, CatalogCache& catalog) {
+  if (term.Keep<FailedRuns>()->is_searching())
+    SearchFailingQueries(env, term, catalog.Of(*env.store.cluster()));
   const auto first = env.store.cluster();
   const std::vector<ResultGap>& all = model::GapsOf(*first).results;
   const auto attempts = term.Keep<Attempts>();
@@ -192,7 +208,6 @@ bool RecomputeGaps(const GapEnvironment& env, store::LeaderTerm& term, CatalogCa
   const ResultFacts reviewed{*first, catalog.Of(*first), env.now()};
   if (model::NoteGaps changes = ReviewResults(reviewed); !changes.empty())
     return env.Commit(std::move(changes));
-  ExamineSuspects(env, term, reviewed);
   const std::set<std::uint64_t> followers = FindFollowers(reviewed);
   bool has_run = false;
   for (const ResultGap& gap : all) {

@@ -123,21 +123,31 @@ TEST_F(ResultGaps, OfAFailingQueryAreNoGapsOfTheOthers) {
   const RerunQuery& bad = *queries.Find("db", "bad");
   FailedRuns failed;
   const auto fail = [&](std::int64_t minute, std::uint64_t count) {
-    return Show(
-        failed.GapsFor({*cluster, queries, now}, {Minute(minute), Minute(minute + 2)}, count));
+    now = Minute(minute + 2);
+    return failed.GapsFor({*cluster, queries, now}, {Minute(minute), now}, count)
+        .transform([&](const auto& gaps) { return Show(gaps); })
+        .value_or("search");
+  };
+  const auto fail_again = [&](std::int64_t minute, std::uint64_t count) {
+    EXPECT_EQ(fail(minute, count), "search");
+    failed.EndSearch();
+    return fail(minute, count);
   };
   EXPECT_FALSE(failed.IsSuspect(bad));
-  EXPECT_EQ(fail(19, 1), " 19-21; ");
+  EXPECT_EQ(fail_again(9, 1), " 9-11; ") << "the search has found nothing";
+  EXPECT_EQ(fail(19, 1), "search");
   EXPECT_TRUE(failed.IsSuspect(bad));
-  Open(Stage::kRuns, 19, 21);
-  failed.Note(bad, FailedRuns::Finding::kFails);
+  failed.Note(bad, FailedRuns::Finding::kFails, now);
+  EXPECT_EQ(fail_again(19, 1), "bad 10-20; ");
   EXPECT_EQ(fail(29, 1), "bad 20-30; ");
-  EXPECT_EQ(fail(39, 2), " 39-41; ") << "it has run only once";
-  EXPECT_EQ(fail(43, 1), " 43-45; ") << "it was not due";
-  failed.Note(bad, FailedRuns::Finding::kUnparsed);
+  EXPECT_EQ(fail_again(39, 2), " 39-41; ") << "it has run only once";
+  EXPECT_EQ(fail_again(43, 1), " 43-45; ") << "it was not due";
+  failed.Note(bad, FailedRuns::Finding::kUnparsed, now);
   EXPECT_EQ(fail(49, 120), "bad 40-50; ");
-  Run();
-  EXPECT_EQ(fail(59, 1), " 59-61; ") << "it has been mended";
+  failed.Note(bad, FailedRuns::Finding::kFails, now);
+  failed.Note(bad, FailedRuns::Finding::kSound, Minute(61));
+  EXPECT_EQ(fail(59, 1), "bad 50-60; ") << "that run preceded its repair";
+  EXPECT_EQ(fail_again(69, 1), " 69-71; ") << "it has been mended";
 }
 
 TEST_F(ResultGaps, IncludeTheResultsThatReadBackAndThoseOfReaders) {
