@@ -49,8 +49,14 @@ class BackupExchange final : public Exchange {
   void Resume() override {
     if (awaits_ == Awaits::kDelete && !pass_) Begin();
     if (awaits_ == Awaits::kDelete && *piece_) AskNode((*piece_)->has_value());
-    if (awaits_ != Awaits::kFiles || !has_flushed_ || !*piece_ || !line_.to_asker.empty()) return;
-    const Result<std::string> piece = *std::exchange(*piece_, std::nullopt);
+    if (awaits_ != Awaits::kFiles || !has_flushed_ || !line_.to_asker.empty()) return;
+    if (const Piece piece = std::exchange(*piece_, std::nullopt)) Send(*piece);
+  }
+
+ private:
+  using Piece = std::optional<Result<std::string>>;
+
+  void Send(const Result<std::string>& piece) {
     if (!piece) return line_.Refuse({Refusal::kNodeError, {}, piece.error().message});
     line_.to_asker.Append(*piece);
     if (piece->empty()) {
@@ -59,9 +65,6 @@ class BackupExchange final : public Exchange {
       ReadPiece();
     }
   }
-
- private:
-  using Piece = std::optional<Result<std::string>>;
 
   void Begin() {
     pass_ = line_.shared.traffic.Pass({Traffic::Kind::kBackup, {}, {request_.shard}});

@@ -122,7 +122,8 @@ class RepairSoak(gap_soak_test.Soak):
             reason["code"] == "continuous-query-gap" and "broken" in reason["text"] for reason in found["reasons"]),
             600, 2)
         self.assertEqual(codes(status(self.cluster)), {"continuous-query-gap"})
-        self.assertRegex(self.cluster.ctl("entropy", "show", "-wait", "15m", timeout=900).stdout, r"shards: no differences")
+        compared = self.cluster.ctl("entropy", "show", "-wait", "15m", timeout=900)
+        self.assertIn("shards: no differences", compared.stdout)
         for node in nodes:
             self.assertEqual([name for name in DATABASES if node.count(name, "kept") < self.acknowledged[name]], [])
             self.assertEqual(node.query(f"SELECT v FROM passing WHERE time < {self.deleted_until}", "d1"), [])

@@ -85,7 +85,8 @@ class HandoffOrder(gap_kit.GapCase):
         subprocess.run(["nft", "-f", "-"], text=True, check=True, timeout=60,
                        input=f"table ip large {{ chain out {{ type filter hook output priority 0; {rule}; }}; }}")
         one.write("three", self.lines(1, range(POINTS, 2000)))
-        pc.wait_for("the write is queued", lambda: (self.cluster.node_id(other), self.shard) in one.handoff_queues(), 60)
+        queue = (self.cluster.node_id(other), self.shard)
+        pc.wait_for("the write is queued", lambda: queue in one.handoff_queues(), 60)
         subprocess.run(["nft", "delete", "table", "ip", "large"], check=True, timeout=60)
         absent.start()
         wait_status(self.cluster, "the conflict is reported", lambda found: "replicas-conflict" in codes(found), 180, 1)
