@@ -69,10 +69,10 @@ def _large_batch(cluster: Cluster) -> None:
     _wait_for_sum(cluster, "scratch", "batch", count)
 
 
-def _reject(cluster: Cluster, line: str) -> int:
+def _reject(cluster: Cluster, line: str) -> None:
+    """A bare node answers a wrong type with 500, which a gateway corrects."""
     status, body = cluster.data[2].request("POST", "/write?db=db&consistency=all", line.encode())
-    assert status >= 400, body
-    return status
+    assert status == 400 or (status == 500 and not cluster.gateways), (status, body)
 
 
 def _change_points(cluster: Cluster, statement: str, remaining: int) -> None:

@@ -129,7 +129,7 @@ class HealthyDay(unittest.TestCase):
             if findings := [*differences(reference, almanac), *false_complaints(values, complaints)]:
                 self.fail("\n* ".join(["", *findings]))
             self.assertTrue(all(gateway.metrics()["reads_total"] for gateway in almanac.gateways))
-            self.assertNotRegex(almanac.must("events"), r"continuous-query\.gap")
+            self.assertNotRegex(almanac.must("events"), r"continuous-query\.(gap|recomputed)|shard\.fill")
 
 
 if __name__ == "__main__":
