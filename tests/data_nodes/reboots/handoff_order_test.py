@@ -1,6 +1,7 @@
 # Copyright The Almanac Authors.
 # SPDX-License-Identifier: Apache-2.0
 """Handoff keeps no order among its senders. A returned node still ends with the later value, or status says so."""
+import contextlib
 import dataclasses
 import subprocess
 import time
@@ -11,6 +12,18 @@ from scenario import data_node, pc
 from status_kit import codes, wait_status
 
 POINTS = 60
+
+
+@contextlib.contextmanager
+def dropping_large_writes(node):
+    """Small requests still reach the node, so the leader sees no absence."""
+    rule = f"meta l4proto tcp ct original proto-dst {node.tcp.split(':')[1]} meta length > 9000 drop"
+    subprocess.run(["nft", "-f", "-"], text=True, check=True, timeout=60,
+                   input=f"table ip large {{ chain out {{ type filter hook output priority 0; {rule}; }}; }}")
+    try:
+        yield
+    finally:
+        subprocess.run(["nft", "delete", "table", "ip", "large"], check=True, timeout=60)
 
 
 class HandoffOrder(gap_kit.GapCase):
@@ -26,13 +39,15 @@ class HandoffOrder(gap_kit.GapCase):
         return [f"m,s=a\\ {number % 4} v={value}i {self.time + number}" for number in numbers]
 
     def overwrite(self, one, other):
-        """Whichever queue arrives last has the older value of half of the points."""
+        """Each queue has the older value of half of the points. That of `one` begins with a large write."""
+        one.write("three", f'pad t="{"x" * 60000}" {self.time}', consistency="quorum")
         for value, nodes in ((300, (one, other)), (310, (other, one))):
             for parity, node in enumerate(nodes):
                 node.write("three", self.lines(value, range(parity, POINTS, 2)), consistency="quorum")
 
     def values_on(self, node):
-        return [value for _, value in sorted(node.read_shard("three", self.shard).items(), key=lambda each: each[0][2])]
+        by_time = sorted(node.read_shard("three", self.shard).items(), key=lambda each: each[0][2])
+        return [value for (series, _, _), value in by_time if series != b"pad"]
 
     def wait_values(self, node, values):
         def has_them():
@@ -41,9 +56,14 @@ class HandoffOrder(gap_kit.GapCase):
             return True
         pc.wait_for(f"{node.name} has the values", has_them, 120, 1)
 
+    def start_with_old_values(self, node):
+        """The queue of `one` arrives last. Two queues that arrive together can keep the order by chance."""
+        with dropping_large_writes(node):
+            node.start()
+            pc.wait_for("the first queue has arrived", lambda: self.values_on(node).count(310) == POINTS // 2, 60, 0.2)
+
     def wait_half_old(self, node):
-        pc.wait_for("both queues have arrived", lambda: self.values_on(node).count(310) == POINTS // 2
-                    == self.values_on(node).count(300), 60, 0.2)
+        pc.wait_for("both queues have arrived", lambda: self.values_on(node) == [300, 310] * (POINTS // 2), 60, 0.2)
 
     def test_a_stopped_owner_gets_the_later_values_despite_an_election(self):
         one, other, absent = self.begin_with_three_owners(
@@ -51,7 +71,7 @@ class HandoffOrder(gap_kit.GapCase):
         self.cluster.must("maintenance", "start", absent.tcp)
         absent.stop()
         self.overwrite(one, other)
-        absent.start()
+        self.start_with_old_values(absent)
         self.wait_half_old(absent)
         leader = self.cluster.leader()
         leader.kill()
@@ -71,7 +91,7 @@ class HandoffOrder(gap_kit.GapCase):
         absent.write_shard("three", self.shard, [extra.replace("v=1i", "v=7i")])
         absent.kill()
         self.overwrite(one, other)
-        absent.start()
+        self.start_with_old_values(absent)
         wait_status(self.cluster, "the conflict is reported", lambda found: "replicas-conflict" in codes(found), 180, 1)
         self.assertEqual(sorted(self.values_on(absent)), [7] + [310] * POINTS)
 
@@ -80,15 +100,11 @@ class HandoffOrder(gap_kit.GapCase):
         absent.kill()
         self.cluster.let_the_leader_see()
         self.overwrite(one, other)
-        # Large writes fail to reach it for a moment, so the leader sees no absence.
-        rule = f"meta l4proto tcp ct original proto-dst {other.tcp.split(':')[1]} meta length > 9000 drop"
-        subprocess.run(["nft", "-f", "-"], text=True, check=True, timeout=60,
-                       input=f"table ip large {{ chain out {{ type filter hook output priority 0; {rule}; }}; }}")
-        one.write("three", self.lines(1, range(POINTS, 2000)))
-        queue = (self.cluster.node_id(other), self.shard)
-        pc.wait_for("the write is queued", lambda: queue in one.handoff_queues(), 60)
-        subprocess.run(["nft", "delete", "table", "ip", "large"], check=True, timeout=60)
-        absent.start()
+        with dropping_large_writes(other):
+            one.write("three", self.lines(1, range(POINTS, 2000)))
+            queue = (self.cluster.node_id(other), self.shard)
+            pc.wait_for("the write is queued", lambda: queue in one.handoff_queues(), 60)
+        self.start_with_old_values(absent)
         wait_status(self.cluster, "the conflict is reported", lambda found: "replicas-conflict" in codes(found), 180, 1)
         self.assertEqual((self.values_on(absent).count(300), self.values_on(one).count(300)), (POINTS // 2, 0))
 
