@@ -123,7 +123,7 @@ std::vector<std::shared_ptr<LateCopy>> HandoffOrder::FindDue(const GapEnvironmen
 FillEnd HandoffOrder::Check(const GapEnvironment& env, store::LeaderTerm& term, LateCopy& copy) {
   const Instant now = env.clock.Now();
   if (now >= copy.sampled_at.value_or(copy.found_at) + env.grace + kLateCopyPatience)
-    return End(env, term, copy, /*has_conflict=*/copy.sampled_at.has_value());
+    return End(env, term, copy, /*has_conflict=*/true);
   if (copy.sampled_at)
     return now < *copy.sampled_at + env.grace ? FillEnd::kWaits : Settle(env, term, copy);
   const auto cluster = env.store.cluster();
